@@ -1,5 +1,5 @@
 /** The picture of `vedette serve`: one card for each member, and each master above the other members of its group. */
-import type { ServedMemberStatus, Status } from '../monitoring/model/status.js';
+import { shardTitle, type ServedMemberStatus, type Status } from '../monitoring/model/status.js';
 import { figuresOf } from './topology.js';
 
 export function ServedMembers({
@@ -12,17 +12,18 @@ export function ServedMembers({
   const { mode, groups } = status;
   const groupOf = ({ group }: ServedMemberStatus) =>
     mode === 'cluster' ? group : (groups.at(0)?.name ?? null);
-  const others = members.filter((member) => groupOf(member) === null);
+  const others = members.filter((member) => !groups.some(({ name }) => name === groupOf(member)));
   return (
     <>
       <h2>Members</h2>
       <div class="groups">
-        {groups.map(({ name, master, verdict, forecast }) => {
+        {groups.map((group) => {
+ const { name, master, verdict, forecast } = group;
           const own = members.filter((member) => groupOf(member) === name);
           const followers = own.filter(({ addresses }) => !addresses.includes(master));
           return (
             <section key={name} class={`card ${verdict.health}`}>
-              {mode === 'cluster' && <h3>Slots {name}</h3>}
+              {mode === 'cluster' && <h3>{shardTitle(group)}</h3>}
               <div class="row">{own.filter((member) => !followers.includes(member)).map(cardOf)}</div>
               {followers.length > 0 && <div class="row branches">{followers.map(cardOf)}</div>}
               {verdict.health === 'healthy' && <p>{forecast}</p>}

@@ -1,6 +1,6 @@
 /** The picture: the proxy, each master above its replicas, with its verdict, then the sentinels. */
 import { counted, formatBytes } from '../monitoring/format.js';
-import type { MemberStatus, Status } from '../monitoring/model/status.js';
+import { shardTitle, type MemberStatus, type Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 
 export type Act = (action: string, member?: string) => void;
@@ -51,11 +51,10 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
     <>
       <h2>Topology</h2>
       <div class={isLarge ? 'groups many' : 'groups'}>
-        {groups.map(({ name, master, replicas, isDurable, verdict }) => (
+        {groups.map(({ name, slotCount, master, replicas, isDurable, verdict }) => (
           <section key={name} class={`card ${verdict.health}`}>
             <h3>
-              {status.mode === 'cluster' && 'Slots '}
-              {name}
+              {status.mode === 'cluster' ? shardTitle({ name, slotCount }) : name}
               {isDurable && ' (durable)'}
             </h3>
             {lab?.proxy && (

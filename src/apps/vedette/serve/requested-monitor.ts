@@ -5,6 +5,7 @@ import { FailoverCounters } from '../../../operations/monitoring/web/failover-co
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Route } from '../../../operations/monitoring/web/site.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
+import type { Report } from '../../../member/model/report.js';
 import type { Service } from './member-site.js';
 
 /** Longer than the usual intervals of scrapes and health checks, because a first reading waits for silent members. */
@@ -73,6 +74,7 @@ export class RequestedMonitor {
   /** A change of these is shown immediately, and rates at the monitor's next sample. */
   private get roles(): string {
     const { report, otherReports } = this.service;
-    return [report, ...otherReports].map((each) => [each?.name, each?.isReady, each?.server?.master]).join();
+    const rolesIn = (each: Report): unknown[] => [each.name, (each.servers ?? [each]).map(({ isReady, server }) => [isReady, server?.master])];
+    return [report ?? [], otherReports].flat().map(rolesIn).join();
   }
 }

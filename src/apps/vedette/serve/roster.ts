@@ -19,8 +19,10 @@ import {
   type MemberList,
   type MemberName,
 } from '../../../member/model/member-list.js';
+import { hostsOf } from '../../../member/model/layout.js';
 import { reasonIn, wordsOf, type Note } from '../../../member/model/note-kinds.js';
 import { sentenceOf, type Report } from '../../../member/model/report.js';
+import type { ServerProjection } from '../../../member/model/server-reports.js';
 import { MASTER_NAME } from '../../../member/components/configuration.js';
 import { notesOf } from './released-notes.js';
 
@@ -28,6 +30,8 @@ import { notesOf } from './released-notes.js';
 export interface OrderWords {
   readonly program: readonly string[];
   readonly options: readonly string[];
+  /** With `--shards` a command that names a server goes to the member that runs it. */
+  readonly projection?: ServerProjection | null;
 }
 
 export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
@@ -111,7 +115,7 @@ export function namesKnownTo(report: Report): MemberName[] {
   const { name, list, group, agreedNames = [], reachedRuns = [] } = report;
   // A new member also works with the one that it replaces.
   const reached = isActive(report) ? reachedRuns.map((run) => run.name) : [];
-  const ofShards = group?.layout?.shards.flatMap(({ members }) => members) ?? [];
+  const ofShards = group?.layout?.shards.flatMap(hostsOf) ?? [];
   return [
     ...new Set([
       name,
@@ -155,9 +159,10 @@ export function partAddresses(name: MemberName, { isCluster }: MemberList): stri
 }
 
 /** @param command as a member writes it */
-export function orderLine(command: string, { program, options }: OrderWords): string {
+export function orderLine(command: string, { program, options, projection }: OrderWords): string {
   const [, ...words] = shown(command).split(' ');
-  const member = shortName(words.pop() as MemberName);
+  const name = words.pop() as MemberName;
+  const member = shortName(projection?.servers.get(name)?.member ?? name);
   return line([...program, ...words, member, ...options]);
 }
 
@@ -243,6 +248,6 @@ function withoutStop(text: string): string {
   return text.endsWith('.') ? text.slice(0, -1) : text;
 }
 
-function shown(text: string): string {
+export function shown(text: string): string {
   return printable(bytesFromText(text));
 }

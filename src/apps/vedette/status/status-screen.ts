@@ -2,11 +2,11 @@
 import { counted, formatBytes, joinedSentences } from '../../../operations/monitoring/format.js';
 import { headlineOf, shownMigration, titleOf } from '../../../operations/monitoring/headline.js';
 import { backupText } from '../../../operations/monitoring/model/backup.js';
-import type {
-  Cause,
-  GroupStatus,
-  ServedMemberStatus,
-  Status,
+import {
+ shardTitle, type Cause,
+ type GroupStatus,
+ type ServedMemberStatus,
+ type Status,
 } from '../../../operations/monitoring/model/status.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
@@ -37,7 +37,7 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
       !isLarge || index === 0 || verdict.health !== 'healthy' || noticed.some(({ group }) => group === name),
   );
   const isShown = ({ group }: { readonly group: string | null }): boolean =>
-    group === null || groups.some(({ name }) => name === group);
+    !status.groups.some(({ name }) => name === group) || groups.some(({ name }) => name === group);
   printHeadline(screen, status, utcOffsetMs);
   if (status.served !== undefined) {
     screen.line();
@@ -91,11 +91,12 @@ export function printSummary(screen: Screen, { health, summary }: Status): void 
   screen.line(wrap(`${screen.colors.bold(label(screen, health))} ${summary}`, 2, 0));
 }
 
-export function groupColumn({ mode }: Status): Column {
-  return { title: mode === 'cluster' ? 'SLOTS' : 'NAME', cell: ({ group }) => group ?? '' };
+export function groupColumn({ mode, served }: Status): Column {
+  const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
+  return { title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME', cell: ({ group }) => group ?? '' };
 }
 
-function printServedMembers(screen: Screen, { mode }: Status, members: readonly ServedMemberStatus[]): void {
+function printServedMembers(screen: Screen, status: Status, members: readonly ServedMemberStatus[]): void {
   printMembers(screen, members, [
     { title: 'MEMBER', cell: ({ name }) => name },
     { title: 'ROLE', cell: ({ role }) => role ?? '' },
@@ -104,10 +105,16 @@ function printServedMembers(screen: Screen, { mode }: Status, members: readonly 
       cell: ({ state, parts }) =>
         parts.length === 0 || state === 'hanging' ? state : `server ${parts[0].state}`,
     },
-    { title: 'SLOTS', cell: ({ group }) => (mode === 'cluster' ? (group ?? '') : '') },
+    { title: 'SLOTS', cell: (member) => slotsOf(member, status) },
     { title: 'LAG', cell: ({ lagBytes }) => (lagBytes === null ? '' : formatBytes(lagBytes)) },
     { title: 'VERSION', cell: ({ version }) => version ?? '' },
   ]);
+}
+
+/** Their number for the server of a named shard, and otherwise their range. */
+function slotsOf({ group, machine }: ServedMemberStatus, { mode, groups }: Status): string {
+  if (mode !== 'cluster' || group === null) return '';
+  return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
 }
 
 function label({ colors }: Screen, severity: keyof typeof LABELS): string {
@@ -121,8 +128,9 @@ function label({ colors }: Screen, severity: keyof typeof LABELS): string {
   return color(`${LABELS[severity]}:`);
 }
 
-function verdictOf({ colors }: Screen, { mode, served }: Status, { name, forecast }: GroupStatus): string {
-  if (mode === 'cluster') return `${colors.bold(`Slots ${name}:`)} ${forecast}`;
+function verdictOf({ colors }: Screen, { mode, served }: Status, group: GroupStatus): string {
+  const { name, forecast } = group;
+  if (mode === 'cluster') return `${colors.bold(`${shardTitle(group)}:`)} ${forecast}`;
   return served === undefined ? `${colors.bold(`${name}:`)} ${forecast}` : forecast;
 }
 

@@ -8,7 +8,7 @@ import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
 
-const COUNTER_KEY = 'vedette:counter';
+export const COUNTER_KEY = 'vedette:counter';
 const INTERVAL_MS = 20;
 
 export interface CounterOutput {

@@ -1,7 +1,8 @@
 /** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
 import { formatAddress } from '../../../client/address.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressOf, parseMemberName, type MemberName } from '../../../member/model/member-list.js';
+import { shardedLayoutOf } from '../../../member/model/layout.js';
+import { addressOf, parseMemberName, requiredPorts, type MemberName } from '../../../member/model/member-list.js';
 import { LabError } from '../../topologies/errors.js';
 import { Member } from '../../topologies/member.js';
 import { executablePath } from '../../topologies/programs.js';
@@ -9,9 +10,10 @@ import { startTopologyProxy, type TopologyProxy } from '../../topologies/topolog
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
 import { MemberAccess } from '../serve/member-access.js';
+import { COUNTER_KEY } from './running-counter.js';
+import { ShardServers } from './shard-servers.js';
 
 const MEMBER_COUNT = 3;
-const PORT_KINDS = ['clients', 'http', 'peers', 'server', 'sentinel'] as const;
 const SHOWN_LOG_LINES = 5;
 /** The members have no password, whatever the user's variables say. */
 export const NO_LOGIN = { password: '' };
@@ -20,17 +22,15 @@ export interface ServedSettings extends Pick<TopologySettings, 'directory' | 'st
   /** The first member's port for clients. The proxy has the one below. */
   readonly port: number;
   readonly downAfterMs?: number;
+  readonly shardCount?: number;
 }
 
 /** All ports of the members and the proxy. @throws ServeError */
-export function servedPorts(port: number): number[] {
-  return [
-    port - 1,
-    ...namesFrom(port).flatMap((name) => PORT_KINDS.map((kind) => addressOf(name, kind).port)),
-  ];
+export function servedPorts(port: number, shardCount?: number): number[] {
+  return [port - 1, ...namesFrom(port).flatMap((name) => requiredPorts(name, shardCount))];
 }
 
-function namesFrom(port: number): MemberName[] {
+export function namesFrom(port: number): MemberName[] {
   return Array.from({ length: MEMBER_COUNT }, (_, index) =>
     parseMemberName(formatAddress({ host: HOST, port: port + index })),
   );
@@ -42,6 +42,8 @@ export class ServedTopology extends Topology {
   /** Each has the address of its server, under which failovers and the page name it. */
   readonly members: readonly Member[];
   proxy: TopologyProxy | null = null;
+  /** Null without shards. */
+  shardServers: ShardServers | null = null;
 
   constructor(
     platform: Platform,
@@ -59,6 +61,7 @@ export class ServedTopology extends Topology {
       this.names.join(),
       '--dir',
       'data',
+      ...(settings.shardCount === undefined ? [] : ['--shards', `${settings.shardCount}`]),
       ...(settings.downAfterMs === undefined ? [] : ['--down-after', `${settings.downAfterMs}`]),
     ];
     this.members = this.names.map(
@@ -75,8 +78,9 @@ export class ServedTopology extends Topology {
     );
   }
 
-  /** The running member whose server works as master; null during a failover. */
+  /** The running member whose server is the master, with shards that of the counter; null during a failover. */
   async master(): Promise<Member | null> {
+    if (this.shardServers !== null) return this.shardServers.masterOf(COUNTER_KEY);
     const access = new MemberAccess(this.platform, NO_LOGIN);
     const list = { names: this.names, witnesses: [], isCluster: false };
     for (const [index, member] of this.members.entries())
@@ -85,6 +89,7 @@ export class ServedTopology extends Topology {
   }
 
   override async close(): Promise<void> {
+    this.shardServers?.close();
     await this.proxy?.close();
     await super.close();
   }
@@ -102,11 +107,14 @@ export class ServedTopology extends Topology {
         const { isReady, notes } = await access.ask(names[index]);
         return isReady ? null : `${member.name}. ${notes.join(' ')}`;
       });
+    // A directory from an earlier run keeps its own number of shards.
+    const layout = shardedLayoutOf((await access.ask(names[0])).group);
+    this.shardServers ??= layout && new ShardServers(platform, this, layout);
     const sentinels = names.map((name) => addressOf(name, 'sentinel'));
     this.proxy ??= await startTopologyProxy(
       platform,
       this,
-      { sentinels, name: masterName },
+      this.settings.shardCount === undefined ? { sentinels, name: masterName } : { cluster: this.members.map(({ address }) => address) },
       this.settings.port - 1,
     );
   }

@@ -41,6 +41,7 @@ type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
 
 interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 'verbose' | 'watchPort'> {
   readonly downAfter?: number;
+  readonly shards?: number;
 }
 
 const DIR_HELP = 'keep configuration, logs and data in this directory, and reuse them on the next run';
@@ -137,14 +138,15 @@ function addUpServe(
         'the timeout after which an unresponsive master is replaced (default: as `vedette serve`)',
         millisecondsFrom(LEAST_DOWN_AFTER_MS),
       )
+      .option('--shards <count>', 'divide the data among this many shards', countFrom(1))
       .option('--dir <directory>', DIR_HELP)
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags) => {
     const { demonstrateServe } = await import('./up-serve.js');
-    const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir };
+    const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir, shardCount: flags.shards };
     onStatus(
       await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
-        summary: 'three members of vedette serve',
+        summary: `three members of vedette serve${flags.shards === undefined ? '' : ` --shards ${flags.shards}`}`,
         start: () => demonstrateServe(platform, settings),
         command: flags.exec,
         page: { port: flags.watchPort },

@@ -3,7 +3,7 @@ import { formatAddress } from '../../../client/address.js';
 import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressOf, CLIENT_PORT, isMemberName } from '../../../member/model/member-list.js';
+import { addressOf, checkedList, CLIENT_PORT, isMemberName } from '../../../member/model/member-list.js';
 import type { Member } from '../../topologies/member.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, waitForFreePorts } from '../../topologies/topology.js';
@@ -13,16 +13,18 @@ import { accessToMembers, type Access } from '../target-flags.js';
 import { typedCommand } from '../typed-command.js';
 import type { Demonstration } from './demonstration.js';
 import { portsNear, withAdviceOnPorts } from './port-advice.js';
-import { NO_LOGIN, servedPorts, ServedTopology, type ServedSettings } from './served-topology.js';
+import { namesFrom, NO_LOGIN, servedPorts, ServedTopology, type ServedSettings } from './served-topology.js';
 
 /** Members start their servers one after the other, so they get a multiple of the usual time. */
 const START_FACTOR = 4;
 
 export async function demonstrateServe(platform: Platform, settings: ServedSettings): Promise<Demonstration> {
+  const { shardCount } = settings;
+  checkedList(namesFrom(settings.port), [], false, shardCount);
   const others = portsNear(settings.port, CLIENT_PORT)
     .filter((port) => isMemberName(`${HOST}:${port + 2}`))
-    .map((port) => ({ options: `--port ${port}`, ports: servedPorts(port) }));
-  await withAdviceOnPorts(platform, others, () => waitForFreePorts(platform, servedPorts(settings.port)));
+    .map((port) => ({ options: `--port ${port}`, ports: servedPorts(port, shardCount) }));
+  await withAdviceOnPorts(platform, others, () => waitForFreePorts(platform, servedPorts(settings.port, shardCount)));
   const limitMs = defaultLimitMs(platform);
   const topology = new ServedTopology(platform, { startTimeoutMs: START_FACTOR * limitMs, ...settings });
   try {
@@ -47,7 +49,7 @@ class ServeDemonstration implements Demonstration {
     readonly firstMaster: Member,
     readonly proxy: TopologyProxy,
   ) {
-    const { members, names, masterName, password } = topology;
+    const { members, names, masterName, password, shardServers } = topology;
     // A member publishes the steps of a failover at its port for Sentinel clients.
     const sentinels = members.map((member, index) => {
       const { name, engine, state, logFile } = member;
@@ -64,8 +66,7 @@ class ServeDemonstration implements Demonstration {
       };
     });
     this.observer = new LocalObserver(platform, {
-      members: [...members, ...sentinels],
-      masterName,
+      ...(shardServers === null ? { members: [...members, ...sentinels], masterName } : { members: shardServers.all }),
       password,
       forClients: () => topology.forClients(),
     });
@@ -81,19 +82,19 @@ class ServeDemonstration implements Demonstration {
   }
 
   environment(): Record<string, string> {
-    const { names, masterName, directory } = this.topology;
+    const { names, masterName, directory, shardServers } = this.topology;
     return {
       VEDETTE_MEMBERS: names.join(),
-      VEDETTE_MASTER_NAME: masterName,
-      VEDETTE_SENTINELS: this.sentinels.join(),
+      ...(shardServers === null ? { VEDETTE_MASTER_NAME: masterName, VEDETTE_SENTINELS: this.sentinels.join() } : { VEDETTE_NODES: shardServers.addresses.join() }),
       VEDETTE_PROXY: formatAddress(this.proxy.address),
       VEDETTE_DIRECTORY: directory,
     };
   }
 
   readyFields(): object {
-    const { names: members, masterName } = this.topology;
-    return { members, masterName, sentinels: this.sentinels, proxy: formatAddress(this.proxy.address) };
+    const { names: members, masterName, shardServers } = this.topology;
+    const discovery = shardServers === null ? { masterName, sentinels: this.sentinels } : { nodes: shardServers.addresses };
+    return { members, ...discovery, proxy: formatAddress(this.proxy.address) };
   }
 
   introduce(screen: Screen): void {

@@ -11,7 +11,7 @@ import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
 import type { OrderWords } from '../serve/roster.js';
-import { POLL_MS, shardsOf, verificationOf, verifyShard } from './verification.js';
+import { POLL_MS, serverIn, shardsOf, verificationOf, verifyShard, type ReplicaSet, type ShardResult } from './verification.js';
 import { printVerification, progressPrinter } from './verify.js';
 
 const SWITCHOVER_MS = 5000;
@@ -19,6 +19,11 @@ const SWITCHOVER_LIMIT_MS = 15_000;
 /** A switchover times out if the successor is busy, and a slot move blocks it. */
 const SWITCHOVER_ATTEMPTS = 3;
 const RESYNC_LIMIT_MS = 3_600_000;
+
+/** The server of a member in one replica set. */
+interface Server extends Pick<Report, 'name' | 'list'> {
+  readonly set: ReplicaSet;
+}
 
 /** Resolves to the exit status of the verification. @throws ServeError */
 export async function resync(
@@ -29,15 +34,33 @@ export async function resync(
 ): Promise<number> {
   const own = await access.ask(member);
   const { name } = own;
-  const names = shardsOf([own]).find((each) => each.includes(name)) ?? [];
-  if (names.length < 2) throw new ServeError('REFUSED', `no other member holds the data of ${name}`);
-  const before = await verifyShard(access, names, progressPrinter(screen));
+  const sets = shardsOf([own]).filter(({ names }) => names.includes(name) && names.length > 1);
+  if (sets.length === 0) throw new ServeError('REFUSED', `no other member holds the data of ${name}`);
+  const checked: (readonly [ReplicaSet, ShardResult])[] = [];
+  for (const set of sets) checked.push([set, await verifyShard(access, set, progressPrinter(screen))]);
+  // If only some of the member's shards differ, the others keep their data.
+  const suspect = checked.filter(([, result]) => {
+    const { differing } = namesIn(result);
+    return result.hasMajority ? differing.includes(name) : differing.length > 0;
+  });
+  const results: ShardResult[] = [];
+  for (const [set, before] of suspect.length > 0 ? suspect : checked) {
+    if (before.name !== undefined) screen.line(before.name);
+    await resyncServer(access, screen, { name, list: own.list, set }, before);
+    results.push(await verifyShard(access, set, progressPrinter(screen)));
+  }
+  return printVerification(screen, verificationOf(results), words);
+}
+
+/** @throws ServeError */
+async function resyncServer(access: MemberAccess, screen: Screen, own: Server, before: ShardResult): Promise<void> {
+  const { name, set } = own;
   const { master, members, hasMajority } = before;
   const problem = members.find((each) => each.name === name)?.problem ?? null;
   if (problem !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${problem}`);
   const { differing, unanswered } = namesIn(before);
   // Without a majority the operator's choice says which data are wrong.
-  const sources = names.filter(
+  const sources = set.names.filter(
     (each) => each !== name && !unanswered.includes(each) && !(hasMajority && differing.includes(each)),
   );
   if (sources.length === 0) throw new ServeError('REFUSED', 'no other member is in sync');
@@ -54,15 +77,13 @@ export async function resync(
   await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
   const delayed = await untilInSync(access, own, RESYNC_LIMIT_MS);
   if (delayed !== null) throw new ServeError('NO_ANSWER', `${name} has not caught up: ${delayed}`);
-  const after = await verifyShard(access, names, progressPrinter(screen));
-  return printVerification(screen, verificationOf([after]), words);
 }
 
-async function switchOver(access: MemberAccess, master: Report, successor: MemberName): Promise<void> {
+async function switchOver(access: MemberAccess, master: Server, successor: MemberName): Promise<void> {
   const { list } = master;
   const { host, port } = addressOf(successor, 'server');
   for (let attempt = 1; ; attempt++) {
-    if (list.isCluster) await call(access, { name: successor, list }, 'CLUSTER', 'FAILOVER');
+    if (list.isCluster) await call(access, { ...master, name: successor }, 'CLUSTER', 'FAILOVER');
     else await call(access, master, 'FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(SWITCHOVER_MS));
     const problem = await untilInSync(access, master, SWITCHOVER_LIMIT_MS);
     if (problem === null) return;
@@ -72,7 +93,7 @@ async function switchOver(access: MemberAccess, master: Report, successor: Membe
 }
 
 /** Resolves to the last problem, or null. Asks the server itself, because the report of its member may be older than the last command. @throws ServeError */
-async function untilInSync(access: MemberAccess, member: Report, limitMs: number): Promise<string | null> {
+async function untilInSync(access: MemberAccess, member: Server, limitMs: number): Promise<string | null> {
   const { clock, timers } = access.machine;
   let problem: string | null = null;
   for (
@@ -103,10 +124,10 @@ function syncProblem(info: InfoFields): string | null {
 /** @throws ServeError */
 async function call(
   access: MemberAccess,
-  { name, list }: Pick<Report, 'name' | 'list'>,
+  { name, list, set }: Server,
   ...args: readonly string[]
 ): Promise<Reply> {
-  const connection = access.connectToServer(name, list);
+  const connection = access.connectToServer(serverIn(set, name), list);
   try {
     return await connection.call(...args);
   } catch (error) {

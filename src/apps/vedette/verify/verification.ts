@@ -6,8 +6,10 @@ import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
 import { shardViewOf } from '../../../member/decisions/leadership.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { dataMembers, type MemberName } from '../../../member/model/member-list.js';
+import { hostsOf, shardName, type ShardId } from '../../../member/model/layout.js';
+import { dataMembers, serverName, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
+import { projectionOf, reportForShard } from '../../../member/model/server-reports.js';
 import {
   checkStateShape,
   namesIn,
@@ -27,6 +29,8 @@ const MOST_ATTEMPTS = 10;
 const RETRY_MS = 500;
 
 export interface ShardResult extends CheckReport {
+  /** Only with `--shards`. */
+  readonly name?: string;
   readonly master: MemberName | null;
 }
 
@@ -38,17 +42,42 @@ export interface Verification {
   readonly silentWithoutData: readonly MemberName[];
 }
 
-/** The sets of members that hold the same data. @throws ServeError */
-export function shardsOf(reports: readonly Report[]): (readonly MemberName[])[] {
+/** The members that hold the same data. */
+export interface ReplicaSet {
+  readonly names: readonly MemberName[];
+  /** Only with `--shards`. */
+  readonly shard?: ShardId;
+}
+
+/** @throws ServeError */
+export function shardsOf(reports: readonly Report[]): ReplicaSet[] {
   const report = reports.find(({ group }) => group !== null);
   if (report === undefined) throw new ServeError('REFUSED', 'the group is not formed yet');
-  return report.group?.layout?.shards.map(({ members }) => members) ?? [dataMembers(report.list)];
+  return (
+    projectionOf(reports)?.layout.shards.map((shard) => ({ names: hostsOf(shard), shard })) ??
+    report.group?.layout?.shards.map(({ members }) => ({ names: members })) ?? [{ names: dataMembers(report.list) }]
+  );
+}
+
+/** The name of a member's server in this set. */
+export function serverIn({ shard }: ReplicaSet, member: MemberName): MemberName {
+  return shard === undefined ? member : serverName(member, shard.number);
+}
+
+function withMemberNames(report: CheckReport, set: ReplicaSet): CheckReport {
+  const memberOf = (server: string): string => set.names.find((name) => serverIn(set, name) === server) ?? server;
+  return {
+    ...report,
+    members: report.members.map((each) => ({ ...each, name: memberOf(each.name) })),
+    differences: report.differences.map((each) => ({ ...each, member: memberOf(each.member) })),
+  };
 }
 
 /** The reports of those that answer. */
-async function reportsOf(access: MemberAccess, names: readonly MemberName[]): Promise<Report[]> {
+async function reportsOf(access: MemberAccess, { names, shard }: ReplicaSet): Promise<Report[]> {
   const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
-  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+  const reports = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+  return shard === undefined ? reports : reports.map((report) => reportForShard(report, shard));
 }
 
 /** The shards take turns, because they may share machines. @throws ServeError */
@@ -60,15 +89,15 @@ export async function verifyAll(
   const reports = await access.askAll(member);
   const sets = shardsOf(reports);
   const shards: ShardResult[] = [];
-  for (const names of sets) {
+  for (const set of sets) {
     const prefix = sets.length === 1 ? '' : `shard ${shards.length + 1} of ${sets.length}, `;
     shards.push(
-      await verifyShard(access, names, ({ stage, percent }) =>
+      await verifyShard(access, set, ({ stage, percent }) =>
         onProgress({ stage: prefix + stage, percent }),
       ),
     );
   }
-  const covered = new Set([...sets.flat(), ...reports.map(({ name }) => name)]);
+  const covered = new Set([...sets.flatMap(({ names }) => names), ...reports.map(({ name }) => name)]);
   return verificationOf(
     shards,
     reports[0].list.names.filter((name) => !covered.has(name)),
@@ -89,9 +118,11 @@ export function verificationOf(
 
 export async function verifyShard(
   access: MemberAccess,
-  names: readonly MemberName[],
+  set: ReplicaSet,
   onProgress: (progress: Progress) => void,
 ): Promise<ShardResult> {
+  const { names, shard } = set;
+  const title = shard && { name: shardName(shard) };
   const { clock, timers } = access.machine;
   let problem = 'there is no master';
   let endMs = clock.monotonicMs() + MASTER_LIMIT_MS;
@@ -100,17 +131,17 @@ export async function verifyShard(
     attempts < MOST_ATTEMPTS && clock.monotonicMs() < endMs;
     await delay(timers, RETRY_MS)
   ) {
-    const { master } = shardViewOf(names, await reportsOf(access, names), null);
+    const { master } = shardViewOf(names, await reportsOf(access, set), null);
     if (master === null) {
       onProgress({ stage: 'waiting for a master', percent: 0 });
       continue;
     }
-    const connection = access.connectToServer(master.name, master.list);
+    const connection = access.connectToServer(serverIn(set, master.name), master.list);
     try {
-      const report = await runCheck(access, connection, onProgress);
+      const report = withMemberNames(await runCheck(access, connection, onProgress), set);
       const absent = names.filter((name) => !report.members.some((each) => each.name === name));
       const members = [...report.members, ...unanswered(absent, 'it is not a replica of the master')];
-      return { master: master.name, ...report, members };
+      return { ...title, master: master.name, ...report, members };
     } catch (error) {
       if (!isError(error)) throw error;
       const isUnsupported = error.message.includes('Unrecognized REPLCONF');
@@ -123,6 +154,7 @@ export async function verifyShard(
     }
   }
   return {
+    ...title,
     master: null,
     offset: 0,
     members: unanswered(names, problem),

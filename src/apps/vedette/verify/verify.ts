@@ -66,6 +66,7 @@ export function printVerification(screen: Screen, verification: Verification, wo
 
 function printShard(screen: Screen, shard: ShardResult, commands: readonly string[]): void {
   screen.line();
+  if (shard.name !== undefined) screen.line(shard.name);
   if (shard.master !== null) screen.line(`At offset ${shard.offset} of the master ${shard.master}:`);
   for (const { name, state, keys, problem } of shard.members) {
     screen.line(

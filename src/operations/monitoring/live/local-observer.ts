@@ -24,7 +24,7 @@ export interface Sighting {
   readonly detail: string;
 }
 
-interface LocalMember {
+export interface LocalMember {
   readonly name: string;
   readonly role: string;
   readonly engine: unknown;
@@ -32,7 +32,8 @@ interface LocalMember {
   /** No fault of the network hits connections to this address. */
   readonly address: HostAndPort;
   readonly announced: HostAndPort;
-  readonly logFile: string;
+  /** Absent if the log is not its own. */
+  readonly logFile?: string;
   call(...args: string[]): Promise<Reply>;
 }
 
@@ -52,7 +53,7 @@ const SHOWN_ID_LENGTH = 8;
 export class LocalObserver extends Observer {
   /** Null in a cluster. */
   readonly discovery: MasterDiscovery | null = null;
-  private readonly logs = new Map<LocalMember, LogFollower>();
+  private readonly logs = new Map<LocalMember, LogFollower | null>();
   private readonly asked = new Set<LocalMember>();
   private timer: Timer | null = null;
   private looks = 0;
@@ -70,7 +71,7 @@ export class LocalObserver extends Observer {
       voters: () => new Map(voters.map(({ announced, address }) => [formatAddress(announced), address])),
     });
     if (name === undefined) {
-      for (const node of members) this.logs.set(node, new LogFollower(platform.disk, node.logFile));
+      for (const node of members) this.logs.set(node, node.logFile === undefined ? null : new LogFollower(platform.disk, node.logFile));
       return;
     }
     this.discovery = new MasterDiscovery(machine, {
@@ -122,7 +123,7 @@ export class LocalObserver extends Observer {
     const { clock } = this.platform;
     for (const [node, log] of this.logs) {
       const member = formatAddress(node.announced);
-      for (const line of log.newLines()) {
+      for (const line of log?.newLines() ?? []) {
         const entry = readClusterLogLine(line, clock.utcOffsetMs(clock.nowMs()));
         if (entry === null) continue;
         const { event: sign, detail, timeMs } = entry;

@@ -34,8 +34,9 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);
   const findings = findingsFrom(observations);
-  const groups = judged.map(({ name, master, replicas, limits, votes, verdict }) => ({
+  const groups = judged.map(({ name, slotCount, master, replicas, limits, votes, verdict }) => ({
     name,
+    slotCount,
     master: master.address,
     replicas: replicas.map(({ address }) => address),
     isDurable: limits.membersOnly,

@@ -7,6 +7,7 @@ import { listed } from '../format.js';
 import type { Answer, ClusterView, Readings } from '../reading/reading.js';
 import { CLUSTER_DEFAULTS } from './cluster-election.js';
 import { candidateOf } from './replica-facts.js';
+import { nameOfNode } from './served-members.js';
 import {
   answersById,
   commonest,
@@ -43,15 +44,18 @@ export function clusterTopology(readings: Readings): Topology {
   const masters = nodes.filter(({ id }) => ranges.has(id));
   const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
   masters.sort((a, b) => firstSlot(a) - firstSlot(b));
+  const roster = readings.served?.roster?.();
   const groups = masters.map((master) => {
     const [first, ...further] = ranges.get(master.id)!;
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
+    const name = roster?.members.find((member) => member.name === nameOfNode(roster, master))?.shard;
     return {
-      name: further.length === 0 ? first : `${first}+${further.length}`,
-      voters: masters,
+      name: name ?? (further.length === 0 ? first : `${first}+${further.length}`),
+      slotCount: name === undefined ? undefined : slotCountIn([first, ...further]),
       ...shard(master, replicas, masters),
     };
   });
+  if (groups.some(({ slotCount }) => slotCount !== undefined)) groups.sort((a, b) => compareAddresses(a.name, b.name));
   const spares = nodes
     .filter(({ id, line }) => !ranges.has(id) && !ranges.has(line.masterId ?? ''))
     .map((server) => ({
@@ -59,6 +63,10 @@ export function clusterTopology(readings: Readings): Topology {
       role: server.line.masterId === null ? ('master' as const) : ('replica' as const),
     }));
   return { groups, sentinels: [], spares, uncovered: nodes.length === 0 ? [] : uncovered };
+}
+
+function slotCountIn(slots: readonly string[]): number {
+  return rangesOf({ slots }).reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
 function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
@@ -175,8 +183,9 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
 function shard(
   master: Node,
   nodes: readonly Node[],
-  voters: readonly Node[],
-): Omit<Group, 'name' | 'voters'> {
+  masters: readonly Node[],
+): Omit<Group, 'name'> {
+  const electsAlone = [master, ...nodes].some(({ info }) => info.get('cluster_shard_elections') === '1');
   const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
   const replicas = nodes.map((replica): Candidate => {
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
@@ -188,7 +197,7 @@ function shard(
   // The settings of the replica decide when it asks for votes.
   const deciding = replicas.find(({ answer }) => answer !== null) ?? master;
   const ownTimeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
-  const agreedMs = agreementMs(master, voters, ownTimeoutMs);
+  const agreedMs = electsAlone ? ownTimeoutMs : agreementMs(master, masters, ownTimeoutMs);
   // The replicas of a durable shard do not wait long for the masters to agree.
   const timeoutMs = isDurable ? Math.min(agreedMs, ownTimeoutMs + DURABLE_PATIENCE_MS) : agreedMs;
   const isFast = settingOf(deciding, 'cluster-election-delay') === 'fast';
@@ -204,7 +213,8 @@ function shard(
       membersOnly: isDurable,
     },
     outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
-    electors: 'masters',
+    electors: electsAlone ? 'servers' : 'masters',
+    voters: electsAlone ? [master, ...replicas] : masters,
     suspicion: 'most voters do not reach it',
     takesMs: timeoutMs + failoverMs,
     takesAfterExitMs:

@@ -4,13 +4,23 @@ import { withNames } from '../format.js';
 import { numberIn, partsOf } from '../reading/member-text.js';
 import type { ListedMember, Mode, Roster } from '../reading/reading.js';
 import type { MemberStatus, ServedMemberStatus } from './status.js';
-import type { Peer, Topology } from './topology.js';
+import { compareAddresses, type Peer, type Topology } from './topology.js';
 
 export interface ServedMember extends Omit<ListedMember, 'state'> {
   /** `unlisted`: only the others know it. */
   readonly state: ListedMember['state'] | 'unlisted';
   /** Its server comes first. */
   readonly parts: readonly Peer[];
+}
+
+export function nameOfNode(roster: Roster, { address, hostname }: Peer): string {
+  const { host, port } = partsOf(address);
+  return roster.nameAt(formatAddress({ host: hostname ?? host, port }), 'clients');
+}
+
+/** The names of their `vedette serve` processes. With `--shards` several entries share one. */
+export function processNames(members: readonly ServedMember[]): string[] {
+  return [...new Set(members.map(({ name, machine }) => machine ?? name))];
 }
 
 export class ServedMembers {
@@ -97,8 +107,9 @@ export class ServedMembers {
         (server?.state === 'down' || server?.state === 'unreachable');
       return {
         name: member.name,
+        machine: member.machine,
         role: this.roleOf(member, server),
-        group: server?.group ?? null,
+        group: member.shard ?? server?.group ?? null,
         state: isOverloaded ? 'overloaded' : this.stateOf(member, server ?? sentinel),
         wait: member.wait ?? null,
         parts: differ
@@ -120,20 +131,22 @@ export class ServedMembers {
     // The members of a shard stand together, its master first.
     const places = new Map(instances.map(({ address }, index) => [address, index]));
     const placeOf = ({ addresses }: ServedMemberStatus): number => places.get(addresses[0]) ?? places.size;
-    return rows.sort((a, b) => placeOf(a) - placeOf(b));
+    const shardOf = ({ machine, group }: ServedMemberStatus): string => (machine === undefined ? '' : (group ?? ''));
+    return rows.sort((a, b) => compareAddresses(shardOf(a), shardOf(b)) || placeOf(a) - placeOf(b));
   }
 
   private nameOfPart(part: Peer): string {
     if (this.mode === 'sentinel') return this.roster.nameAt(part.address, this.kindOf(part));
-    const { host, port } = partsOf(part.address);
-    return this.roster.nameAt(formatAddress({ host: part.hostname ?? host, port }), 'clients');
+    return nameOfNode(this.roster, part);
   }
 
   private roleOf(member: ServedMember, server?: MemberStatus): ServedMemberStatus['role'] {
     if (member.isWitness) return 'witness';
+    if (member.isSpare === true) return 'spare';
     if (server === undefined || server.role === 'sentinel') return null;
     if (server.group !== null) return server.role;
-    return server.state === 'down' ? null : 'spare';
+    if (server.state === 'down') return null;
+    return member.shard === undefined ? 'spare' : server.role;
   }
 
   private stateOf(member: ServedMember, mainPart: MemberStatus | undefined): ServedMemberStatus['state'] {
@@ -141,7 +154,7 @@ export class ServedMembers {
     if (this.hanging.includes(member)) return 'hanging';
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
     if (state !== 'ready' && state !== 'not ready') return state;
-    if (member.isWitness || mainPart?.state === 'up') return state === 'ready' ? 'up' : state;
+    if (member.isWitness || member.isSpare === true || mainPart?.state === 'up') return state === 'ready' ? 'up' : state;
     return mainPart === undefined || mainPart.state === 'down' ? 'not ready' : mainPart.state;
   }
 }

@@ -3,6 +3,7 @@
  * show it. It is plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
 import type { VoterState, Wait } from '../../../failover/durable/wait.js';
+import { counted } from '../format.js';
 
 /** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
@@ -40,6 +41,11 @@ export interface MigrationStatus {
 /** The name of its member under `vedette serve`, and otherwise its address. */
 export function nameOfServer({ served }: Status, address: string): string {
   return served?.find(({ addresses }) => addresses.includes(address))?.name ?? address;
+}
+
+/** `Slots 0-5460`, or `shard-1 (4096 slots)`. */
+export function shardTitle({ name, slotCount }: Pick<GroupStatus, 'name' | 'slotCount'>): string {
+  return slotCount === undefined ? `Slots ${name}` : `${name} (${counted(slotCount, 'slot')})`;
 }
 
 export interface BackupStatus {
@@ -90,8 +96,10 @@ export interface MemberStatus {
 export type WaitStatus = Wait<{ readonly name: string; readonly state: VoterState }>;
 
 export interface ServedMemberStatus {
-  /** As in the list of members. */
+  /** As in the list of members. With `--shards` there is one entry for each server, such as `a.example/shard-2`. */
   readonly name: string;
+  /** Only with `--shards`: the member that runs this server. */
+  readonly machine?: string;
   /** Null if no part tells it. */
   readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
   readonly group: string | null;
@@ -114,8 +122,10 @@ export interface ServedMemberStatus {
 
 /** A master with its replicas. */
 export interface GroupStatus {
-  /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. */
+  /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. With `--shards` the shard's name. */
   readonly name: string;
+  /** Only with `--shards`. */
+  readonly slotCount?: number;
   readonly master: string;
   readonly replicas: readonly string[];
   readonly isDurable: boolean;
@@ -177,6 +187,7 @@ export const FINDING_CODES = [
   'no-successor',
   'shared-host',
   'majority-on-one-machine',
+  'majority-in-one-zone',
   'unchecked',
   'overloaded',
   'stalled-command',

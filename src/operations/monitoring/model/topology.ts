@@ -39,6 +39,8 @@ export interface Candidate extends Server {
 
 export interface Group {
   readonly name: string;
+  /** Only for a shard that is not named after its slots. */
+  readonly slotCount?: number;
   readonly master: Server;
   readonly replicas: readonly Candidate[];
   readonly limits: EligibilityLimits;

@@ -194,6 +194,11 @@ export interface Roster {
 
 export interface ListedMember {
   readonly name: string;
+  /** With `--shards` each server has an entry: the name of its member, and that of its shard. */
+  readonly machine?: string;
+  readonly shard?: string;
+  /** A member with `--shards` that runs no server. */
+  readonly isSpare?: boolean;
   /** The addresses under which its reports and its parts know it. */
   readonly addresses: readonly string[];
   readonly isWitness: boolean;
@@ -266,4 +271,12 @@ export interface Placement {
   readonly silentCount: number;
   /** Those that answer and have `--machine`. */
   readonly members: readonly { readonly name: string; readonly machine: string }[];
+  /** Absent in an unsharded group. */
+  readonly shard?: {
+    readonly name: string;
+    /** One for each member that answers and has `--zone`. */
+    readonly zones: readonly string[];
+    /** Present if `vedette group rebalance` can give each of its servers a zone of its own. */
+    readonly rebalanceCommand?: string;
+  };
 }

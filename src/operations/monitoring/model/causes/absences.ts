@@ -43,14 +43,15 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
     scene.served === null ? absentInstances(scene) : absentMembers(scene, scene.served)
   ).filter(({ addresses }) => !addresses.some((address) => explained.has(address)));
   return byEvent(absences).map((alike) => {
-    const names = enumerated(absences.filter((each) => alike.includes(each)).map(({ name }) => name));
+    const distinct = new Set(absences.filter((each) => alike.includes(each)).map(({ name }) => name));
+    const names = enumerated([...distinct]);
     const steps = [...new Set(alike.flatMap((absence) => absence.steps))];
     return {
       code: 'member-down',
       codes: ['member-down'],
       // An absence gets the severity of its effects.
       severity: 'advice',
-      title: `${names} ${alike.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
+      title: `${names} ${distinct.size === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
       isAbsence: true,
       sinceMs: alike[0].sinceMs,
       members: alike.flatMap(({ addresses }) => addresses),
@@ -98,7 +99,9 @@ function absentInstances({ topology, shell }: Scene): Absence[] {
 function absentMembers({ readings, topology }: Scene, served: ServedMembers): Absence[] {
   const { absent } = served;
   return served.all.flatMap((member): Absence[] => {
-    const { name, addresses, parts } = member;
+    const { machine, addresses, parts } = member;
+    const isMachineDown = machine !== undefined && served.all.every((each) => each.machine !== machine || absent.includes(each));
+    const name = isMachineDown ? machine : member.name;
     if (!absent.includes(member)) return absentParts(member, served, topology.ports ?? []);
     const problem =
       parts.at(0)?.problem ?? addresses.map((each) => readings.byAddress.get(each)?.problem).find(Boolean);

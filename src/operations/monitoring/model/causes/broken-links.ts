@@ -10,7 +10,7 @@ export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
   const runs = (name: string): boolean =>
     all.some(
       (each) =>
-        each.name === name &&
+        (each.machine ?? each.name) === name &&
         each.refuses === undefined &&
         !['silent', 'unlisted', 'stopping', 'idle'].includes(each.state),
     );
@@ -29,7 +29,7 @@ export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
       reason: `They are running, but ${from} cannot reach ${to}: ${reason}.`,
       command: null,
     }),
-    members: names,
+    members: names.flatMap((name) => all.filter((each) => (each.machine ?? each.name) === name).map((each) => each.name)),
     commands: [advice('Check the network, the firewalls, and the addresses that their names resolve to.')],
   };
 }

@@ -1,7 +1,9 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../format.js';
 import { blameFaulty, type Scene } from '../findings/rule.js';
+import { processNames } from '../served-members.js';
 import type { Cause, Health } from '../status.js';
+import { criticalZones, survivesAnyZone } from '../zones.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   const readings = [...scene.readings.byAddress.values()];
@@ -51,14 +53,14 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
     if (causes.some(({ codes }) => codes.includes('data-differ')))
       return `${serves}, but a failover can change the data.`;
     if (served === null) return `${serves}, and a failover would work now.`;
-    if (served.hanging.length > 1)
+    if (processNames(served.hanging).length > 1)
       return 'The servers are running, but it is unknown whether clients can reach them.';
     if (served.hanging.length > 0) return `${serves} through its other members.`;
     if (causes.some(({ codes }) => codes.includes('machine-fault')))
       return `${serves}, but a network link or a clock needs repair.`;
     if (causes.some(({ codes, severity }) => codes.includes('member-trouble') && severity === 'at-risk'))
       return `${serves}, but may not survive another failure.`;
-    return `${serves}, and can tolerate the loss of ${served.absent.length > 0 ? 'one more member' : 'any one member'}.`;
+    return `${serves}, and can tolerate the loss of ${served.absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(readings, groups)}.`;
   }
   const where = isOne ? '' : ` for ${namesOf(endangered, isCluster)}`;
   const isBlocked = endangered.some(({ verdict }) => verdict.obstacle !== null);
@@ -72,7 +74,15 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
   return `${serves}, but a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}.`;
 }
 
+/** Continues "the loss of any one member". */
+function zoneTolerance({ placements = [] }: Scene['readings'], groups: Scene['groups']): string {
+  const critical = criticalZones(placements).map(({ zone }) => zone);
+  if (critical.length > 0) return `, but not of the zone ${critical.join(' or ')}`;
+  // Shards that need the votes of other masters also depend on where those are.
+  return survivesAnyZone(placements) && groups.every(({ electors }) => electors === 'servers') ? ' or zone' : '';
+}
+
 function namesOf(groups: Scene['groups'], isCluster: boolean): string {
   if (groups.length > 3) return counted(groups.length, isCluster ? 'shard' : 'master');
-  return `${isCluster ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
+  return `${isCluster && groups[0].slotCount === undefined ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
 }

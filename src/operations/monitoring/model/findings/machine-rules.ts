@@ -1,6 +1,7 @@
 /** Findings about the machines on which servers run. */
-import { listed } from '../../format.js';
+import { enumerated, listed } from '../../format.js';
 import { numberIn } from '../../reading/member-text.js';
+import { criticalZones } from '../zones.js';
 import { allServers, type Rule } from './rule.js';
 
 const MOST_CLOCK_DIFFERENCE_MS = 1000;
@@ -28,6 +29,22 @@ const sharedMachine: Rule = function* ({ readings }) {
         commands: [],
       };
     }
+  }
+};
+
+const sharedZone: Rule = function* ({ readings: { placements = [] } }) {
+  const line = placements.at(0)?.shard?.rebalanceCommand;
+  for (const { zone, shards } of criticalZones(placements)) {
+    const step = line === undefined ? 'Each shard needs members in three zones.' : 'To spread the servers:';
+    yield {
+      code: 'majority-in-one-zone',
+      // With two zones it is the operator's choice, and no command helps.
+      severity: line === undefined ? 'advice' : 'at-risk',
+      title: `The zone ${zone} has the majority of ${enumerated(shards)}`,
+      members: [],
+      reason: `If it fails, their keys are unavailable. ${step}`,
+      commands: line === undefined ? [] : [{ kind: 'command', line }],
+    };
   }
 };
 
@@ -62,4 +79,4 @@ const measuredFaults: Rule = function* ({ served }) {
       yield { code: 'machine-fault', severity: 'at-risk', title, members: [], reason, commands: [] };
 };
 
-export const MACHINE_RULES: readonly Rule[] = [sharedMachine, measuredFaults, differentClocks];
+export const MACHINE_RULES: readonly Rule[] = [sharedMachine, sharedZone, measuredFaults, differentClocks];

@@ -1,4 +1,5 @@
 /** Findings about single members: down, not reachable, of another opinion. */
+import { processNames } from '../served-members.js';
 import { fieldsOfValue } from '../../../../client/info.js';
 import { OLD_RELEASE } from '../../../../base/config/version.js';
 import { enumerated } from '../../format.js';
@@ -144,7 +145,7 @@ function* silentPorts({ topology: { ports = [] }, shell, served }: Scene): Itera
 function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
   const hanging = served?.hanging ?? [];
   if (hanging.length === 0) return;
-  const names = enumerated(hanging.map(({ name }) => name));
+  const names = enumerated(processNames(hanging));
   const ports = enumerated([...new Set(hanging.map(({ reportPort }) => String(reportPort)))]);
   const common = {
     code: 'member-trouble',
@@ -159,7 +160,7 @@ function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
         ),
       ]
     : [];
-  yield hanging.length === 1
+  yield processNames(hanging).length === 1
     ? {
         ...common,
         title: `The process \`vedette serve\` of ${names} does not answer`,

@@ -135,7 +135,7 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
   }
 }
 
-/** All shards of a cluster have the same voters. */
+/** The first shard of a cluster stands for all. */
 function electorates({ groups, readings }: Scene): readonly Group[] {
   return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
 }
@@ -143,7 +143,8 @@ function electorates({ groups, readings }: Scene): readonly Group[] {
 function* evenVoters(scene: Scene): Iterable<Observation> {
   for (const group of electorates(scene)) {
     const count = group.voters.length - leftOverIn(group).length;
-    if (count % 2 === 1) continue;
+    // The members keep three voters in a shard that elects by itself.
+    if (count % 2 === 1 || (scene.readings.mode === 'cluster' && group.electors === 'servers')) continue;
     yield {
       code: 'even-voters',
       severity: 'advice',
