@@ -4,10 +4,10 @@
  *
  *   unshare --net npm run bench:serve -- [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { median, printTable, readOptions, sum, until, using } from './support/harness.mjs';
+import { median, megabytesOf, printTable, readOptions, sum, until, using } from './support/harness.mjs';
 import { NamespacedMembers } from './support/namespaced-members.mjs';
 
 const THREE = [1, 2, 3];
@@ -142,14 +142,6 @@ async function logEveryWrite(members) {
     start(members, number);
     await members.untilReady(...THREE);
   }
-}
-
-function megabytesOf(pids, field) {
-  const pattern = new RegExp(`^${field}: +(\\d+)`, 'm');
-  return Math.round(
-    sum(pids.map((pid) => Number(pattern.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1]))) /
-      1024,
-  );
 }
 
 await using(NamespacedMembers.open(options.port, THREE), async (members) => {

@@ -58,13 +58,14 @@ async function openStreamWorkers(server) {
 }
 
 /** A job is added, taken by a worker and completed. */
-async function openBullMq(server) {
+export async function openBullMq(server) {
   const { Queue, Worker } = await import('bullmq');
   const [username, password] = server.login ?? [];
-  const connection = { host: '127.0.0.1', port: server.port, username, password };
+  const connection = { host: server.host ?? '127.0.0.1', port: server.port, username, password };
+  const { prefix = 'bull' } = server;
   // BullMQ reads INFO to check the version, and prints a warning for the eviction policy of the production setup.
-  const queue = new Queue('jobs', { connection, skipVersionCheck: true });
-  const options = { connection, skipVersionCheck: true, concurrency: BULLMQ_CONCURRENCY };
+  const queue = new Queue('jobs', { connection, prefix, skipVersionCheck: true });
+  const options = { connection, prefix, skipVersionCheck: true, concurrency: BULLMQ_CONCURRENCY };
   const worker = new Worker('jobs', async ({ data }) => ({ sent: data.number }), options);
   await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
   return {

@@ -83,6 +83,15 @@ export function bytesOf({ pid }, field = 'VmRSS') {
   return unit * parseInt(readFileSync(`/proc/${pid}/${file}`, 'latin1').split(`\n${field}:`)[1]);
 }
 
+/** @param field `Pss` or `Rss` */
+export function megabytesOf(pids, field) {
+  const pattern = new RegExp(`^${field}: +(\\d+)`, 'm');
+  return Math.round(
+    sum(pids.map((pid) => Number(pattern.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1]))) /
+      1024,
+  );
+}
+
 /** Runs redis-benchmark against the first member. The CPU time is that of all of them, the other figures are the last test's. */
 export async function redisBenchmark(members, { tests, requests, clients, depth = 1, size = 3, keys }) {
   const beforeNs = cpuNs(...members);
