@@ -1,12 +1,13 @@
-# `group`: one master with replicas, behind proxies, for any client. `cluster`: shards of three, for clients of Redis Cluster,
-# and behind proxies for any client.
+# `group`: one master with replicas, behind proxies, for any client.
+# `sharded`: the same pods, but the data are divided into `shards`, so that a member uses several cores.
+# `cluster`: three pods for each shard, for clients of Redis Cluster, and behind proxies for any client.
 # A release keeps its mode.
 mode: group
 # For several copies in one parent chart: the objects get the name RELEASE-THIS. Choose it at the installation, because another
 # name begins with empty volumes.
 nameOverride: ''
 
-# The copies of the data in a group. With three one may fail, and with five two.
+# The copies of the data in a group. With three one may fail, and with five two. With `sharded` each shard has three copies, spread over the members.
 members: 3
 # The proxies of a group or of a cluster.
 proxies: 2
@@ -16,7 +17,7 @@ nodeProxies:
   enabled: false
   # The nodes of your applications. Empty: all nodes, also tainted ones.
   nodeSelector: {}
-# The shards of a cluster. A change restarts no pod.
+# For `sharded` from 1, and for `cluster` from 3. A change restarts no pod.
 shards: 3
 
 image:

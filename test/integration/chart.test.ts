@@ -43,6 +43,7 @@ interface Manifest {
 }
 
 const CLUSTER = { mode: 'cluster' };
+const SHARDED = { mode: 'sharded' };
 const EVERYTHING = {
   image: { repository: 'host:5000/vedette', tag: '1', pullSecrets: ['pull'] },
   storage: { size: '1Ti', className: 'fast' },
@@ -62,6 +63,7 @@ const EVERYTHING = {
 const FORMS = [
   ['a group', {}],
   ['a cluster', CLUSTER],
+  ['a sharded group with all values', { ...EVERYTHING, ...SHARDED }],
   ['a group with all values', EVERYTHING],
   ['a cluster with all values', { ...EVERYTHING, ...CLUSTER }],
 ] as const;
@@ -438,6 +440,18 @@ describe('the chart', () => {
     const [before, after] = [render({}), render({ config: 'appendfsync always' })];
     expect(ofKind(after, 'StatefulSet')).not.toEqual(ofKind(before, 'StatefulSet'));
     expect(ofKind(after, 'Deployment')).toEqual(ofKind(before, 'Deployment'));
+  });
+
+  test('reshards a sharded group by a job, and restarts no pod for it', () => {
+    const [two, four] = [2, 4].map((shards) => render({ ...EVERYTHING, ...SHARDED, shards }, 'shop', '--is-upgrade'));
+    for (const kind of ['StatefulSet', 'Deployment']) expect(ofKind(four, kind)).toEqual(ofKind(two, kind));
+    expect(ofKind(four, 'StatefulSet').map(({ spec }) => spec.replicas)).toEqual([3]);
+    expect(four.flatMap(({ data }) => data?.shards ?? [])).toEqual(['4']);
+    expect(podsIn(ofKind(four, 'Job')).map(({ spec }) => spec.containers[0])).toMatchObject([
+      { command: ['vedette', 'group', 'reshard'], args: expect.arrayContaining(['--only=after', '--shards=4']) },
+      { command: ['vedette', 'group', 'rebalance'], args: expect.arrayContaining(['--only=before']) },
+    ]);
+    expect(JSON.stringify(ofKind(two, 'NetworkPolicy')).match(/16\d{3}/g)).toEqual(['16379', '16399']);
   });
 
   test('restarts no pod for another number of shards', () => {

@@ -1,6 +1,6 @@
 /**
  * The events of `npm run test:kubernetes`, in their order. Each one gets a whole release, leaves it whole, and resolves to the
- * result of its client. `replacesProxies` allows disconnections, in all modes or in the named one.
+ * result of its client. `replacesProxies` allows disconnections, in all modes or in the named ones.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -81,7 +81,7 @@ async function cutOff(node, { cut, mend }) {
 
 async function expectShards(release, count) {
   const pods = await release.pods('member');
-  assert.equal(pods.length, 3 * count);
+  if (release.mode === 'cluster') assert.equal(pods.length, 3 * count);
   assert.match(
     await release.ask(pods[0], 'CLUSTER', 'INFO'),
     new RegExp(`cluster_state:ok[^]*cluster_size:${count}\\b`),
@@ -97,7 +97,7 @@ async function runsOf(release) {
 }
 
 async function resize(release, copies, { shards, members }) {
-  const isGroup = release.mode === 'group';
+  const isGroup = release.mode !== 'cluster' && members !== undefined;
   const before = await runsOf(release);
   const result = await disturb(release, copies, () =>
     release.upgrade('--set', isGroup ? `members=${members}` : `shards=${shards}`),
@@ -126,6 +126,7 @@ const COMMANDS = [
 export const EVENTS = {
   released: {
     title: 'helm upgrade from the released chart',
+    modes: ['group', 'cluster'],
     replacesProxies: true,
     async run(release, copies) {
       const password = await release.password();
@@ -304,14 +305,24 @@ export const EVENTS = {
       return { ...(await release.whileWriting(null, () => undefined)), pauses: [], remark };
     },
   },
+  split: {
+    title: 'helm upgrade adds shards to the same pods',
+    modes: ['sharded'],
+    run: (release, copies) => resize(release, copies, { shards: 5 }),
+  },
+  merge: {
+    title: 'helm upgrade removes shards from the same pods',
+    modes: ['sharded'],
+    run: (release, copies) => resize(release, copies, { shards: 3 }),
+  },
   grow: {
     title: 'helm upgrade adds a shard, or two members',
-    replacesProxies: 'group',
+    replacesProxies: ['group', 'sharded'],
     run: (release, copies) => resize(release, copies, { shards: 4, members: 5 }),
   },
   refusal: {
     title: 'an upgrade that cannot shrink safely fails',
-    onlyMode: 'cluster',
+    modes: ['cluster'],
     run: (release, copies) =>
       disturb(release, copies, async () => {
         const before = await release.pods('member');
@@ -334,7 +345,7 @@ export const EVENTS = {
   },
   shrink: {
     title: 'helm upgrade removes a shard, or two members',
-    replacesProxies: 'group',
+    replacesProxies: ['group', 'sharded'],
     run: (release, copies) => resize(release, copies, { shards: 3, members: 3 }),
   },
   reinstall: {
@@ -343,7 +354,7 @@ export const EVENTS = {
     async run(release) {
       const size = (await release.pods('member')).length;
       await release.uninstall();
-      await release.install('--set', release.mode === 'group' ? `members=${size}` : `shards=${size / 3}`);
+      await release.install('--set', release.mode !== 'cluster' ? `members=${size}` : `shards=${size / 3}`);
       return { ...(await release.whileWriting(null, () => undefined)), pauses: [] };
     },
   },

@@ -18,14 +18,14 @@ export class Release {
   chart = CHART;
 
   /**
-   * @param form `group` or `cluster`, perhaps with `-tls`
+   * @param form `group`, `sharded` or `cluster`, perhaps with `-tls`
    * @param values as for `helm --set`
    */
   constructor(namespace, form, image, values) {
     const [mode, tls] = form.split('-');
     Object.assign(this, { namespace, form, mode, image, name: `vedette-${form}`, hasTls: tls !== undefined });
     this.host = `${this.name}.${namespace.name}.${DOMAIN}`;
-    this.proxyHost = mode === 'group' ? this.host : `${this.name}-proxy.${namespace.name}.${DOMAIN}`;
+    this.proxyHost = mode !== 'cluster' ? this.host : `${this.name}-proxy.${namespace.name}.${DOMAIN}`;
     this.localHost = `${this.name}-local.${namespace.name}.${DOMAIN}`;
     this.membersDomain = `${this.name}-members.${namespace.name}.${DOMAIN}`;
     this.tlsFlags = this.hasTls ? ['--tls', '--cacert', '/secrets/ca.crt'] : [];
@@ -133,7 +133,7 @@ export class Release {
       '-h',
       this.hostOf(pod),
       '-p',
-      this.mode === 'group' ? '16379' : '6379',
+      this.mode === 'cluster' ? '6379' : '16379',
       ...command,
     );
   }

@@ -2,7 +2,7 @@
  * Installs the chart in a namespace of its own, and writes through its proxies while pods, nodes and volumes fail. It needs
  * kubectl, Helm, git, OpenSSL 3, and a cluster of three nodes that has the image. It cordons one node at a time, and evicts only its own pods.
  *
- *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,cluster,group-tls,cluster-tls]
+ *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,sharded,cluster,group-tls,...]
  *     [--from COMMIT] [--from-image REPOSITORY:TAG]
  *     [--events kill,delete,...] [--set VALUE=TEXT,...] [--cut COMMAND --mend COMMAND] [--logs FOLDER]
  *
@@ -23,7 +23,7 @@ import { Namespace } from './namespace.mjs';
 import { chartOf } from './preparations.mjs';
 import { Release } from './release.mjs';
 
-const MODES = ['group', 'cluster', 'group-tls', 'cluster-tls'];
+const MODES = ['group', 'sharded', 'cluster', 'group-tls', 'sharded-tls', 'cluster-tls'];
 const options = readOptions({
   context: '',
   kubeconfig: '',
@@ -52,7 +52,7 @@ function hasFailed(event, mode, { isProxy, lost, twice, errors, disconnections, 
   if (fault !== undefined) return true;
   if (!isProxy) return lost > 0;
   return (
-    lost + twice + errors.length > 0 || (disconnections > 0 && ![true, mode].includes(event.replacesProxies))
+    lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true && ![event.replacesProxies].flat().includes(mode))
   );
 }
 
@@ -93,11 +93,12 @@ async function rowOf(release, event) {
 async function testMode(namespace, mode, folder) {
   const values = [`labels.test-run=${namespace.name}`, ...(options.set === '' ? [] : [options.set])];
   const release = new Release(namespace, mode, options.image, values);
+  const events = options.events.filter((name) => EVENTS[name].modes?.includes(release.mode) ?? true);
   const rows = [];
   let logs = new Logs(release);
   try {
     if (release.hasTls) await release.createCertificate(folder);
-    if (options.events.includes('released'))
+    if (events.includes('released'))
       await release.installFormer(
         await chartOf(options.from, folder),
         options['from-image'] || options.image,
@@ -105,8 +106,7 @@ async function testMode(namespace, mode, folder) {
     else await release.install();
     await namespace.helm('test', release.name);
     await release.createClientPods();
-    for (const name of options.events) {
-      if ((EVENTS[name].onlyMode ?? release.mode) !== release.mode) continue;
+    for (const name of events) {
       if (isInterrupted) throw new Error('Interrupted.');
       logs = new Logs(release);
       logs.follow();

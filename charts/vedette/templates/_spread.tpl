@@ -26,6 +26,8 @@ a third of them if that is more. A drained node counts as an empty one, so its m
 {{- $root := first . -}}
 {{- $size := include "vedette.setSize" $root | int -}}
 {{- $most := max (div (sub $size 1) 2) (div (add $size 2) 3) -}}
+{{- /* Any two members may hold the majority of a shard. */ -}}
+{{- if eq $root.Values.mode "sharded" }}{{ $most = 1 }}{{ end -}}
 {{- $sharing := $root.Values.sharedNodes | default "auto" -}}
 {{- if eq $sharing "auto" -}}
 {{- /* Volumes may tie the running members to their nodes. A rule against those nodes would keep a member from starting again. */ -}}

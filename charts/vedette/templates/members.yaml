@@ -23,6 +23,11 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
   "VEDETTE_MEMBERS_FILE" (dict "value" "/list/members")
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
+{{- if eq $.Values.mode "sharded" }}
+{{- /* The count matters only at the formation. It is no part of the pod, so a change restarts none. */}}
+{{- $source := dict "configMapKeyRef" (dict "name" (printf "%s-members" $name) "key" "shards") }}
+{{- $env = set $env "VEDETTE_SHARDS" (dict "valueFrom" $source) }}
+{{- end }}
 {{- if $.Values.discoveryWithoutPassword }}
 {{- $env = set $env "VEDETTE_DISCOVERY_WITHOUT_PASSWORD" (dict "value" "yes") }}
 {{- end }}

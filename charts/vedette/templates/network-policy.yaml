@@ -19,6 +19,13 @@ spec:
         # For Sentinel clients.
         - port: 16379
         - port: 26379
+        {{- else if eq .Values.mode "sharded" }}
+        {{- /* Shards that an upgrade removes serve until they are drained. A range would include the ports of the cluster bus. */}}
+        {{- $former := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-members" (include "vedette.name" .)) | dig "data" "shards" "0" }}
+        # For clients of Redis Cluster.
+        {{- range max .Values.shards $former | int | until }}
+        - port: {{ add 16379 (mul 20 .) }}
+        {{- end }}
         {{- end }}
     - from: {{- toYaml .Values.networkPolicy.monitors | nindent 8 }}
       ports:

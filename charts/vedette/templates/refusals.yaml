@@ -8,7 +8,13 @@
 {{- $_ := set .Release $claim .Template.BasePath }}
 {{- $group := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $cluster := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-shard0" $name) }}
-{{- if eq .Values.mode "group" | ternary $cluster $group }}
+{{- $formerMode := .Values.mode }}
+{{- if $cluster }}
+{{- $formerMode = "cluster" }}
+{{- else if $group }}
+{{- $formerMode = toJson $group.spec.template.spec.containers | contains "VEDETTE_SHARDS" | ternary "sharded" "group" }}
+{{- end }}
+{{- if ne .Values.mode $formerMode }}
 {{- fail "mode cannot be changed. Install another release, and move the data to it." }}
 {{- end }}
 {{- /* Members without VEDETTE_STOP_WAIT stop at once, so these checks stand in for their own. */}}

@@ -10,7 +10,7 @@ metadata:
 spec:
   selector:
     {{- include "vedette.selector" . | nindent 4 }}
-    app.kubernetes.io/component: {{ ternary "proxy" "member" $isGroup }}
+    app.kubernetes.io/component: {{ eq .Values.mode "cluster" | ternary "member" "proxy" }}
   ports:
     - { name: redis, port: 6379, targetPort: redis }
     - { name: http, port: 8379, targetPort: http }

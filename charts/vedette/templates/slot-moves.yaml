@@ -1,6 +1,6 @@
 {{- /*
-One job empties the shards that an upgrade removes, and the other fills those that it adds. Their names differ, because Argo CD
-and Kustomize keep one object for a name.
+One job drains the pods that an upgrade removes, and the other fills those that it adds, or changes the number of shards in them.
+Their names differ, because Argo CD and Kustomize keep one object for a name.
 
 The first job needs an answer from the cluster. So an upgrade that is known to remove no shard goes without it, and can mend a
 cluster that is down. A rollback always needs it, because it uses the hooks as they were rendered for its revision.
@@ -8,12 +8,17 @@ cluster that is down. A rollback always needs it, because it uses the hooks as t
 Argo CD renders each sync as an installation, and runs the first job each time. That job learns from the ConfigMap, which the sync
 has not changed yet, whether there is a cluster and whether it shrinks.
 */}}
-{{- if eq .Values.mode "cluster" }}
+{{- if ne .Values.mode "group" }}
+{{- $isSharded := eq .Values.mode "sharded" }}
 {{- $name := include "vedette.name" . }}
 {{- $members := include "vedette.members" . }}
 {{- $first := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-shard0" $name) }}
 {{- $surplus := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-shard%d" $name (int .Values.shards)) }}
 {{- $mayShrink := and .Release.IsUpgrade (or (empty $first) (not (empty $surplus))) }}
+{{- if $isSharded }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $mayShrink = and .Release.IsUpgrade (or (empty $set) (gt (dig "spec" "replicas" 0 $set | int) (int .Values.members))) }}
+{{- end }}
 {{- $hooks := dict "before" (ternary "pre-upgrade,pre-rollback" "pre-rollback" $mayShrink) "after" "post-upgrade,post-rollback" }}
 {{- $readsList := not .Release.IsUpgrade }}
 apiVersion: v1
@@ -23,8 +28,12 @@ metadata:
   labels: {{- include "vedette.labels" . | nindent 4 }}
 data:
   members: {{ quote $members }}
+  {{- if $isSharded }}
+  shards: {{ int .Values.shards | quote }}
+  {{- end }}
 {{- range $moment, $hook := $hooks }}
 {{- $isBefore := eq $moment "before" }}
+{{- $setsCount := and $isSharded (not $isBefore) }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -52,11 +61,14 @@ spec:
       containers:
         - name: vedette
           {{- include "vedette.container" $ | nindent 10 }}
-          command: [vedette, group, rebalance]
+          command: [vedette, group, {{ ternary "reshard" "rebalance" $setsCount }}]
           args:
             - {{ splitList "," $members | first }}
             - --members={{ $members }}
             - --only={{ $moment }}
+            {{- if $setsCount }}
+            - --shards={{ int $.Values.shards }}
+            {{- end }}
             - --password-file=/secrets/password
             {{- if $.Values.tls.existingSecret }}
             - --tls

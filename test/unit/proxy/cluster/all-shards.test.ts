@@ -217,6 +217,39 @@ describe('a script', () => {
     });
   });
 
+  describe('that appends to a large stream', () => {
+    const APPEND = `local call = redis.call
+      for i = 1, ARGV[1] do call('XADD', KEYS[1], 'MAXLEN', ARGV[2], ARGV[3], '*', 'field' .. i % 3, string.rep('x', 50)) end
+      call('XTRIM', KEYS[1], 'MAXLEN', ARGV[2], ARGV[3])`;
+
+    beforeEach(() => {
+      run(APPEND, '1', 'b', '1000', '=', '1000');
+      client.pipeline('XGROUP CREATE b group 0', 'XREADGROUP GROUP group reader COUNT 3 STREAMS b >');
+    });
+
+    it('freezes it only when entries are trimmed', () => {
+      const freeze = vi.spyOn(Value.prototype, 'freeze');
+      onTestFinished(() => freeze.mockRestore());
+      expect(run(APPEND, '1', 'b', '3', '~', '1000')).toBeNull();
+      expect(freeze.mock.calls.length).toBe(0);
+      run(APPEND, '1', 'b', '300', '~', '1000');
+      expect(freeze.mock.calls.length).toBe(1);
+    });
+
+    it('is taken back exactly, also if other writes follow', () => {
+      const before = client.call('DUMP b');
+      const others = ['', "call('DEL', KEYS[1])", "call('EXPIRE', KEYS[1], 5)", "call('XTRIM', KEYS[1], 'MINID', '9999999999999')"];
+      for (const limits of ['1 ~ 1000', '1 = 1000', '2 = 1001', '600 ~ 9000', '600 ~ 1000']) {
+        for (const other of others) {
+          const reply = run(`${APPEND} ${other} call('GET', 'a')`, '1', 'b', ...limits.split(' '));
+          expect(reply).toEqual(error(/Nothing was changed/));
+          expect(client.pipeline('DUMP b', 'TTL b'), `${limits} ${other}`).toEqual([before, -1]);
+        }
+      }
+      expect(hasFrozenValues()).toBe(false);
+    });
+  });
+
   it('is taken back at the replicas too, also as a function', () => {
     const { world } = (cluster = new ProxiedCluster({ replicas: 1 }));
     client = cluster.connect();
