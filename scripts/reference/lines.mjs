@@ -45,6 +45,8 @@ export const LINES = {
     'cluster-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
     'cluster-replace-unwritable-master':
       'replace [a master that cannot write](../guards.md#a-master-that-cannot-write)',
+    'cluster-shard-elections':
+      'a durable shard [elects its master by itself](../internals/cluster.md#shard-elections), once all nodes have this setting',
     'session-max-reply-bytes': 'unconfirmed replies that one [session](proxy.md#each-command-once) keeps',
     'session-max-memory':
       'bytes for all sessions; those without a connection go first; 0 switches sessions off',

@@ -65,10 +65,6 @@ export const FAILOVER_MARGIN_MS = 5000;
 export const REPOINTED_PROBE_MS = 20;
 /** A stuck master that cannot be replaced is killed after this time. */
 export const STUCK_MASTER_TIMEOUT_MS = 15_000;
-/** The time between two PINGs to a node grows in a large cluster, because each node sends to all others. */
-export const PING_MS_PER_NODE = 25;
-/** The same time in a small cluster. */
-export const MIN_CLUSTER_PING_MS = 500;
 
 // A good master
 

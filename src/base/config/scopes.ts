@@ -43,6 +43,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'durable-wish-version': '--members',
   'durable-witness': '--witness',
   'cluster-enabled': '--cluster',
+  'cluster-shard-elections': '--cluster',
   'cluster-port': '--members',
   'cluster-node-timeout': '--down-after',
   'availability-zone': '--zone',

@@ -23,8 +23,6 @@ import {
   ELECTION_MS,
   FAILOVER_MARGIN_MS,
   LONGEST_WATCHDOG_PERIOD_MS,
-  MIN_CLUSTER_PING_MS,
-  PING_MS_PER_NODE,
 } from '../times.js';
 
 export const MASTER_NAME = 'mymaster';
@@ -55,7 +53,8 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...stallLines(settings),
     // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
     `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,
-    ...(role.kind === 'node' ? nodeDefaults(settings) : []),
+    // A shard without a master must not stop the others.
+    ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
     // The next start compares them with those of `--config`.
     `appenddirname ${word(dirname(config.manifestFile))}`,
@@ -69,16 +68,6 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...(role.kind === 'follower'
       ? followerLines(role.source)
       : [...memberLines(facts), ...roleLines(settings, role)]),
-  ];
-}
-
-function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
-  const pingMs = Math.max(MIN_CLUSTER_PING_MS, PING_MS_PER_NODE * list.names.length);
-  return [
-    // A shard without a master must not stop the others.
-    'cluster-require-full-coverage no',
-    // The timeout begins with a PING, which Redis sends only after half a timeout.
-    ...(pingMs < downAfterMs / 2 ? [`cluster-ping-interval ${pingMs}`] : []),
   ];
 }
 
@@ -145,6 +134,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
       : settings.bindHost;
   return [
     'cluster-enabled yes',
+    'cluster-shard-elections yes',
     'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,

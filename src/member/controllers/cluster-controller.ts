@@ -5,7 +5,7 @@ import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
+import { hasJoinedShard, headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
@@ -189,6 +189,7 @@ export class ClusterController implements Controller {
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
     }
+    if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(groupView, shard, nodes)) return;
     const head = headOf(groupView, shard, nodes, knowsAllOwners(view));
     const headId = head?.server?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;

@@ -55,6 +55,13 @@ export function headOf(
   return followed ?? mates.find((mate) => nodeOf(mate)?.masterId === null) ?? mates[0];
 }
 
+/** Whether this member's node follows a node of its shard, or is followed by one. With shard elections the nodes then settle their own roles. */
+export function hasJoinedShard(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
+  const ids = shard.members.map((name) => groupView.reportOf(name)?.server?.node?.id);
+  const own = nodes.find(({ flags }) => flags.has('myself'));
+  return nodes.some(({ id, masterId }) => ids.includes(id) && (id === own?.masterId || masterId === own?.id));
+}
+
 /** Whether this member is the preferred master of its shard, and the masters of a whole cluster are spread unevenly. */
 export function shouldTakeBack(groupView: GroupView, layout: Layout, shard: Shard): boolean {
   const { own } = groupView;

@@ -47,6 +47,7 @@ export const clusterDirectives = {
   'cluster-forget-timeout': integer({ default: 0, min: 0, max: SAFE_MAX }),
   'cluster-preferred-zone': optionalText(),
   'cluster-replace-unwritable-master': yesNo(false),
+  'cluster-shard-elections': yesNo(false, { immutable: true, isLeftOutOfAll: true }),
   'cluster-replica-validity-factor': integer({
     default: 10,
     min: 0,
