@@ -13,7 +13,7 @@ import { ConditionTimer } from './model/condition-timer.js';
 import type { Contact, Contacts } from './model/contact.js';
 import type { ServeError } from './model/errors.js';
 import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
-import { addressOf, type MemberName } from './model/member-list.js';
+import { addressOf, type MemberList, type MemberName } from './model/member-list.js';
 import { waiting, waitingFor, type Note } from './model/note-kinds.js';
 import type { Report } from './model/report.js';
 import type { Routing } from './model/routing.js';
@@ -80,7 +80,7 @@ export class Front {
   /** @param self gives the port for clients */
   constructor(
     private readonly machine: ProxyMachine,
-    private readonly settings: FrontSettings,
+    private settings: FrontSettings,
     private readonly self: MemberName,
     private readonly onEnd: (error: ServeError | null) => void,
   ) {
@@ -147,6 +147,21 @@ export class Front {
     this.peers.watch(this.settings.list.names);
     this.timer = this.machine.platform.timers.every(HEARTBEAT_MS, () => this.heartbeat());
     this.listen();
+  }
+
+  get configuredList(): MemberList {
+    return this.settings.list;
+  }
+
+  /** Replaces the configured members. Clients stay connected unless they have already reached another group. */
+  useList(list: MemberList): void {
+    if (this.isStopping) return;
+    this.settings = { ...this.settings, list };
+    this.members = list.names;
+    this.peers.watch(list.names);
+    if (this.keyring === null) this.proxy.useSeeds(list.names.map((name) => addressOf(name, 'clients')));
+    else this.replaceProxy();
+    this.keyring = null;
   }
 
   stop(error: ServeError | null = null): void {

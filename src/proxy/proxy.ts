@@ -137,6 +137,11 @@ export class Proxy {
     this.servers.start();
   }
 
+  /** Replaces the nodes of the setting `cluster`, before {@link findServers}. */
+  useSeeds(seeds: readonly HostAndPort[]): void {
+    if (this.servers instanceof ShardMap) this.servers.seeds = seeds;
+  }
+
   /** Gives the reason for the errors of commands that have waited too long before {@link findServers}. */
   explainWait(reason: string): void {
     if (this.servers instanceof ShardMap) this.servers.problem = reason;

@@ -81,6 +81,7 @@ export interface OperatorConfig {
   readonly snapshotFile: string;
   readonly oldLogFile: string;
   readonly manifestFile: string;
+  readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
 }
 

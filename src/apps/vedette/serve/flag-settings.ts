@@ -75,6 +75,18 @@ export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
   return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
 }
 
+/** The list of a `--proxy-only` if its `--port` does not apply to the members; null if that gives no other valid list. */
+export function listAtDefaultPort(platform: Platform, flags: ServeFlags, list: MemberList): MemberList | null {
+  try {
+    const other = listOf(platform, { ...flags, port: CLIENT_PORT });
+    return other.names.every((name) => list.names.includes(name)) ? null : other;
+  } catch (error) {
+    // For example, `a,a:6379` would name one member twice.
+    if (error instanceof ServeError && error.code === 'BAD_LIST') return null;
+    throw error;
+  }
+}
+
 /** The lines of `--password-file`, or the one password of `--password` or the environment. @throws PasswordFileError */
 function passwordsIn(
   platform: Platform,
@@ -257,6 +269,7 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
     snapshotFile: textFromBytes(values.dbfilename),
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
+    hasUsers: lines.users.length > 0,
     hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }

@@ -10,7 +10,7 @@ import type { AccessSettings, FrontSettings } from '../../../member/model/settin
 import type { ServeFlags } from './serve-command.js';
 
 /** Apart from the files of a member, which may have the same `--dir`. */
-const PROXY_DIRECTORY = 'proxy';
+export const PROXY_DIRECTORY = 'proxy';
 
 /** @throws ServeError */
 export async function frontSettings(

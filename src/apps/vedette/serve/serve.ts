@@ -16,15 +16,17 @@ import { ServeError } from '../../../member/model/errors.js';
 import { addressOf, type MemberName, type PortKind } from '../../../member/model/member-list.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { onAskedToEnd } from '../signals.js';
-import { accessSettings, listOf, memberSettings } from './flag-settings.js';
-import { frontSettings } from './front-settings.js';
+import { accessSettings, listAtDefaultPort, listOf, memberSettings } from './flag-settings.js';
+import { frontSettings, PROXY_DIRECTORY } from './front-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
+import { MemberPortSearch } from './member-port-search.js';
 import { openMemberSite } from './member-site.js';
 import { findPlace, listeningError } from './own-place.js';
 import { DEFAULT_STOP_WAIT_MS, patientStop } from './patient-stop.js';
 import type { ServeFlags } from './serve-command.js';
 import { UnitState } from './unit-state.js';
+import { checkUserLines } from './user-lines.js';
 
 /** The processes of a member that was killed a moment ago may still have its ports and its folder. */
 const PORT_WAIT_MS = 2000;
@@ -49,13 +51,17 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
   const settings = flags.proxyOnly === true ? null : memberSettings(machine, flags, access, self);
-  if (settings !== null) await lockOwnFolder(platform, settings.directory, log);
+  if (settings !== null) {
+    await checkUserLines(machine, settings);
+    await lockOwnFolder(platform, settings.directory, log);
+  }
   await checkPorts(platform, access, self, portsOf(access, self, flags));
   const service =
     settings === null
       ? new Front(machine, await frontSettings(platform, flags, access, log), self, onEnd)
       : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
+  const portSearch = service instanceof Front ? portSearchOf(machine, flags, access, service) : null;
   const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
   const unit = UnitState.follow(platform, service, log);
   const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
@@ -66,9 +72,11 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
     askToStop();
   };
   service.start();
+  portSearch?.start();
   backup?.start();
   announce(log, access, self, flags);
   const error = await ended;
+  portSearch?.stop();
   unit?.close();
   if (backup !== null) await new Promise<void>((resolve) => backup.stop(resolve));
   site.close();
@@ -76,6 +84,17 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   if (error !== null) throw error;
   log.notice('Stopped.');
   return 0;
+}
+
+function portSearchOf(
+  machine: LocalMachine,
+  flags: ServeFlags,
+  access: AccessSettings,
+  front: Front,
+): MemberPortSearch | null {
+  const fallback = listAtDefaultPort(machine.platform, flags, access.list);
+  const directory = join(flags.dir, PROXY_DIRECTORY);
+  return fallback && new MemberPortSearch(machine, access, fallback, directory, (list) => front.useList(list));
 }
 
 async function backupOf(

@@ -73,7 +73,7 @@ export class ShardMap {
   /** @param onChange called when an answer of this map or of one of its shards may have changed */
   constructor(
     private readonly context: ProxyContext,
-    private readonly seeds: readonly HostAndPort[],
+    public seeds: readonly HostAndPort[],
     private readonly onChange: () => void,
   ) {
     this.mark = context.platform.random.hex(16);
