@@ -22,9 +22,24 @@ const PATIENCE_MS = 5000;
 /** Tests and the product give their folders this prefix. Other entries are caches of npm, Jest and the like. */
 const OWN_PREFIX = 'vedette-';
 
+/** The path of a Unix socket has at most 103 bytes on macOS, and the tests add up to 75 to that of the parent. */
+const MAX_PARENT_BYTES = 28;
+
+/** Creates it in /tmp if TMPDIR leaves too little room for sockets, as on macOS. */
+function makeRunDirectory() {
+  const makeIn = (parent) => realpathSync(mkdtempSync(join(parent, 'vedette')));
+  if (process.platform === 'win32' || Buffer.byteLength(realpathSync(tmpdir())) <= MAX_PARENT_BYTES)
+    return makeIn(tmpdir());
+  try {
+    return makeIn('/tmp');
+  } catch (error) {
+    console.warn(`Tests with Unix sockets need a shorter TMPDIR, or a writable /tmp: ${error.message}`);
+    return makeIn(tmpdir());
+  }
+}
+
 export class RunDirectory {
-  /** The name is short, because the path of a Unix socket has at most 104 bytes. */
-  path = realpathSync(mkdtempSync(join(tmpdir(), 'vedette')));
+  path = makeRunDirectory();
 
   constructor() {
     // Some tests run programs as another user.

@@ -1,9 +1,10 @@
 /** A run of the tests fails if it leaves a process or a temporary folder. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { RunDirectory } from '../../scripts/leftovers.mjs';
 
 const WAITING = ['-e', 'setTimeout(Date,6e5)'];
@@ -36,3 +37,14 @@ test.runIf(process.platform === 'linux')(
     expect(foreign.signalCode).toBeNull();
   },
 );
+
+// Windows has named pipes instead.
+test.skipIf(process.platform === 'win32')('a run leaves room for socket paths under the long TMPDIR of macOS', () => {
+  const long = mkdtempSync(join(tmpdir(), 'vedette-'.padEnd(56, 'x')));
+  vi.stubEnv('TMPDIR', long);
+  const run = new RunDirectory();
+  vi.unstubAllEnvs();
+  run.remove();
+  rmSync(long, { recursive: true });
+  expect(join(run.path, '123456', 'vedette-node-network-123456', 'server.sock').length).toBeLessThan(104);
+});

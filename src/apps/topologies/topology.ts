@@ -279,7 +279,8 @@ export function repeatEngine(engine: Engine, count: number): Engine[] {
 export function temporaryDirectory(platform: Pick<Platform, 'processes' | 'random'>): string {
   // The variable's names on Unix and on Windows.
   const { TMPDIR, TEMP } = platform.processes.environment;
-  return `${TMPDIR ?? TEMP ?? '/tmp'}/vedette-${platform.random.hex(12)}`;
+  // On macOS it ends with a slash.
+  return `${(TMPDIR || TEMP || '/tmp').replace(/\/+$/, '')}/vedette-${platform.random.hex(12)}`;
 }
 
 function isAddressInUse(error: LabError): boolean {

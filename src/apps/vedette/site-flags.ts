@@ -11,6 +11,7 @@ import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { LabError } from '../topologies/errors.js';
+import { hasListener } from '../topologies/ports/ports.js';
 import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
 
 export const DEFAULT_PAGE_PORT = 8379;
@@ -61,6 +62,8 @@ export async function listenAs(
     unusable: PasswordFileError,
   });
   const tls = listenTlsFor(platform, flags, log) ?? null;
+  if (await hasListener(platform, host, port))
+    throw new LabError('PORT_IN_USE', `${host}, port ${port}: Address already in use`);
   return openSite(platform.hash, { host, port, passwordHashes, hostNames, tls }, route).catch(
     (error: unknown) => {
       throw isSystemError(error)

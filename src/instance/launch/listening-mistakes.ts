@@ -12,9 +12,9 @@ import { hostOf, mayBeSkipped } from './listeners.js';
 export type Mistake = readonly [directive: keyof ServerConfig['values'], reason: string];
 
 /** The limit of Linux. */
-const SOCKET_PATH_BYTES = 108;
+const SOCKET_PATH_BYTES = { bsd: 104, others: 108 };
 
-export function* portMistakes({ disk }: Platform, { values }: ServerConfig): Iterable<Mistake> {
+export function* portMistakes({ disk, processes }: Platform, { values }: ServerConfig): Iterable<Mistake> {
   const { port, 'tls-port': tlsPort, 'cluster-port': busPort, unixsocket, bind } = values;
   if (unixsocket === '' && ((port === 0 && tlsPort === 0) || bind.length === 0))
     yield [bind.length === 0 ? 'bind' : 'port', 'Configured to not listen anywhere'];
@@ -24,7 +24,8 @@ export function* portMistakes({ disk }: Platform, { values }: ServerConfig): Ite
   if (unixsocket === '') return;
   const path = disk.absolutePath(textFromBytes(unixsocket));
   const folder = disk.absolutePath(`${path}/..`);
-  if (unixsocket.length >= SOCKET_PATH_BYTES) yield ['unixsocket', 'The path is too long for a socket'];
+  const limitBytes = SOCKET_PATH_BYTES[/^Darwin|BSD/.test(processes.operatingSystem) ? 'bsd' : 'others'];
+  if (unixsocket.length >= limitBytes) yield ['unixsocket', 'The path is too long for a socket'];
   else if (disk.statusSync(folder)?.isDirectory !== true) yield ['unixsocket', 'No such directory'];
   else if (!disk.isWritableSync(folder)) yield ['unixsocket', 'Permission denied'];
   else if (disk.statusSync(path)?.isDirectory === true) yield ['unixsocket', 'Is a directory'];

@@ -10,7 +10,7 @@
 import { pushAll } from '../../../base/platform/arrays.js';
 import type { Listener, Platform } from '../../../base/platform/platform.js';
 import { outgoingPorts } from './outgoing-ports.js';
-import { isPortFree } from './ports.js';
+import { isPortFree, type PortPlatform } from './ports.js';
 
 const HOST = '127.0.0.1';
 const FIRST_PORT = 10_240;
@@ -27,7 +27,7 @@ export class ReservedPorts {
   /** Unused ports of the locked blocks. */
   private readonly left: number[] = [];
 
-  constructor(private readonly platform: Pick<Platform, 'network' | 'random' | 'disk'>) {}
+  constructor(private readonly platform: PortPlatform & Pick<Platform, 'random' | 'disk'>) {}
 
   /**
    * Finds `count` free ports and reserves them until {@link release}.

@@ -15,6 +15,7 @@ import { Member } from '../../../member/member.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { addressOf, type MemberName, type PortKind } from '../../../member/model/member-list.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
+import { hasListener } from '../../topologies/ports/ports.js';
 import { onAskedToEnd } from '../signals.js';
 import { accessSettings, listAtDefaultPort, listOf, memberSettings } from './flag-settings.js';
 import { frontSettings, PROXY_DIRECTORY } from './front-settings.js';
@@ -165,6 +166,11 @@ async function checkPorts(
         );
       await delay(platform.timers, PORT_RETRY_MS);
     }
+    if (await hasListener(platform, host, address.port))
+      throw new ServeError(
+        'PORT_IN_USE',
+        `cannot listen on ${formatAddress(address)} (${kind}): another process accepts connections there`,
+      );
   }
 }
 

@@ -1,5 +1,5 @@
 /** Checks certificates for this machine with Node and OpenSSL. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,8 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 function verify(purpose: string, file: string): string {
   const options = ['-x509_strict', '-CAfile', 'ca.crt', '-purpose', purpose, file];
-  return execFileSync('openssl', ['verify', ...options], { cwd: directory }).toString();
+  const { stdout, stderr } = spawnSync('openssl', ['verify', ...options], { cwd: directory, encoding: 'utf8' });
+  return stdout + stderr;
 }
 
 describe('certificates for local servers and clients', () => {
@@ -37,7 +38,8 @@ describe('certificates for local servers and clients', () => {
     expect(verify('sslserver', 'server.crt')).toBe('server.crt: OK\n');
     expect(verify('sslclient', 'server.crt')).toBe('server.crt: OK\n');
     expect(verify('sslclient', 'client.crt')).toBe('client.crt: OK\n');
-    expect(() => verify('sslserver', 'client.crt')).toThrow(/unsuitable certificate purpose/);
+    // The LibreSSL of macOS has the older wording, and may print it to standard output.
+    expect(verify('sslserver', 'client.crt')).toMatch(/(unsuitable|unsupported) certificate purpose/);
   });
 
   it('name this machine as it names itself', () => {

@@ -22,7 +22,12 @@ function machine(range: string | null, used: readonly number[] = []): Platform {
     if ('port' in address && used.includes(address.port)) done(new Error('address already in use'), null);
     else done(null, { address, close: () => undefined } as Listener);
   };
-  return { ...createNodePlatform(), disk, random, network: Object.assign(network, { listen }) };
+  const connectVirtually = network.connect.bind(network);
+  const connect: Platform['network']['connect'] = (...args) => {
+    queueMicrotask(() => world.advance(10));
+    return connectVirtually(...args);
+  };
+  return { ...createNodePlatform(), disk, random, network: Object.assign(network, { listen, connect }) };
 }
 
 async function sentinelsOf(platform: Platform, flags: Pick<SentinelPortFlags, 'port' | 'sentinelPort'>) {
