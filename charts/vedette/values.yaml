@@ -16,6 +16,9 @@ nodeProxies:
   enabled: false
   # The nodes of your applications. Empty: all nodes, also tainted ones.
   nodeSelector: {}
+  # The default also tolerates the taint of a dead node, so `helm --wait` waits for that node. To avoid this, list only
+  # the taints that your applications tolerate, or give [].
+  tolerations: [{ operator: Exists }]
 # The shards of a cluster. A change restarts no pod.
 shards: 3
 
@@ -101,6 +104,8 @@ networkPolicy:
 metrics:
   # A ServiceMonitor and a PrometheusRule for the Prometheus Operator, and a ConfigMap with the dashboard for Grafana's sidecar.
   enabled: false
+  # Also scrapes each server as an instance of its own, POD.NAMESPACE, for dashboards made for redis_exporter.
+  perServer: false
   # The labels by which your Prometheus selects them.
   labels: {}
 

@@ -162,6 +162,35 @@ describe('the chart', () => {
     });
   });
 
+  test('upgrades the node proxies however many nodes are dead, and can leave those nodes out', () => {
+    const [none, older] = [[], null].map(
+      (tolerations) => ofKind(render({ nodeProxies: { enabled: true, tolerations } }), 'DaemonSet')[0].spec,
+    );
+    expect(none).toMatchObject({ template: { spec: { tolerations: [] } } });
+    expect(older).toMatchObject({
+      updateStrategy: { rollingUpdate: { maxUnavailable: 0, maxSurge: '100%' } },
+      template: { spec: { tolerations: [{ operator: 'Exists' }] } },
+    });
+  });
+
+  test.each([
+    ['local', { nodeProxies: { enabled: true } }, 'proxy', 'shop-vedette'],
+    ['local', { ...CLUSTER, nodeProxies: { enabled: true } }, 'proxy', 'shop-vedette'],
+    ['proxy', CLUSTER, 'proxy', 'shop-vedette'],
+    ['members', { ...CLUSTER, metrics: { enabled: true, perServer: true } }, 'member', 'shop-vedette-servers'],
+  ])('scrapes all pods of the Service NAME-%s with %j', (suffix, values, scope, job) => {
+    const manifests = render({ metrics: { enabled: true }, ...values });
+    const { labels } = ofKind(manifests, 'Service')
+      .map(({ metadata }) => metadata)
+      .find(({ name }) => name === `shop-vedette-${suffix}`)!;
+    const monitors = ofKind(manifests, 'ServiceMonitor').filter(({ spec }) =>
+      Object.entries(spec.selector!.matchLabels).every(([key, value]) => labels[key] === value),
+    );
+    const relabelings: unknown = expect.arrayContaining([{ action: 'replace', targetLabel: 'job', replacement: job }]);
+    expect(monitors).toMatchObject([{ spec: { endpoints: [{ params: { scope: [scope] }, relabelings }] } }]);
+    expect(JSON.stringify(monitors)).not.toContain('vedette_shard');
+  });
+
   test('gives three members, two proxies behind the Service and a password without values', () => {
     const manifests = render({});
     const [members] = ofKind(manifests, 'StatefulSet');

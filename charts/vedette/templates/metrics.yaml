@@ -5,6 +5,15 @@
 {{- if and .Values.backup.place (eq .Values.mode "group") }}
 {{- $services = set $services "members" (printf "%s-members" $name) }}
 {{- end }}
+{{- if eq .Values.mode "cluster" }}
+{{- $services = set $services "proxies" (printf "%s-proxy" $name) }}
+{{- end }}
+{{- if (.Values.nodeProxies | default dict).enabled }}
+{{- $services = set $services "node-proxies" (printf "%s-local" $name) }}
+{{- end }}
+{{- if .Values.metrics.perServer }}
+{{- $services = set $services "servers" (printf "%s-servers" $name) }}
+{{- end }}
 {{- range $component, $service := $services }}
 {{- with $ }}
 ---
@@ -18,7 +27,7 @@ spec:
     matchLabels:
       {{- /* Not the label `instance`, which Argo CD may replace on a Service by the name of its application. */}}
       vedette/name: {{ $name }}
-      app.kubernetes.io/component: {{ $component }}
+      app.kubernetes.io/component: {{ eq $component "servers" | ternary "members" $component }}
   endpoints:
     - port: http
       # During a change the password has two lines, which a bearer token cannot hold.
@@ -31,7 +40,23 @@ spec:
         serverName: {{ include "vedette.host" $ }}
         ca: { secret: { name: {{ quote . }}, key: ca.crt } }
       {{- end }}
-      {{- if eq .Values.mode "cluster" }}
+      {{- if hasSuffix "proxies" $component }}
+      params: { scope: [proxy] }
+      # The alerts match a proxy with its group by the job.
+      relabelings:
+        - { action: replace, targetLabel: job, replacement: {{ quote $name }} }
+      # An older image ignores the scope.
+      metricRelabelings:
+        - { action: keep, sourceLabels: [__name__], regex: vedette_proxy_.* }
+      {{- else if eq $component "servers" }}
+      params: { scope: [member] }
+      # Dashboards for redis_exporter select by the instance alone, so it must differ from those of the other jobs.
+      relabelings:
+        - { action: replace, targetLabel: job, replacement: {{ quote $service }} }
+        - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name, __meta_kubernetes_namespace], separator: '.' }
+      metricRelabelings:
+        - { action: keep, sourceLabels: [__name__], regex: redis_.* }
+      {{- else if eq .Values.mode "cluster" }}
       # Each member reports on the whole cluster, so those of one shard are enough.
       relabelings:
         - { action: keep, sourceLabels: [__meta_kubernetes_pod_label_vedette_shard], regex: '0' }

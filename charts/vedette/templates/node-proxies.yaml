@@ -10,8 +10,9 @@ metadata:
   labels: {{- include "vedette.labels" . | nindent 4 }}
 spec:
   # A node without a ready proxy would drop its connections, so the new pod starts before the old one stops.
+  # The new pod of a dead node never becomes ready, and would use up a smaller surge.
   updateStrategy:
-    rollingUpdate: { maxUnavailable: 0, maxSurge: 25% }
+    rollingUpdate: { maxUnavailable: 0, maxSurge: 100% }
   selector:
     matchLabels: {{- $selector | nindent 6 }}
   template:
@@ -26,7 +27,7 @@ spec:
       {{- /* These pods belong where the applications are, whatever the placement of the members is. */}}
       {{- omit (include "vedette.pod" . | fromYaml) "nodeSelector" "tolerations" "affinity" | toYaml | nindent 6 }}
       nodeSelector: {{- merge (dict "kubernetes.io/os" "linux") ($values.nodeSelector | default dict) | toYaml | nindent 8 }}
-      tolerations: [{ operator: Exists }]
+      tolerations: {{ kindIs "slice" $values.tolerations | ternary $values.tolerations (list (dict "operator" "Exists")) | toJson }}
       {{- include "vedette.proxy" . | nindent 6 }}
 ---
 apiVersion: v1

@@ -4,7 +4,7 @@ import { openSite, respond, type Route } from '../../../operations/monitoring/we
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
 import type { Proxy } from '../../../proxy/proxy.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
-import { addressOf, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import { addressOf, shortName, type MemberList, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
 import { targetOfMembers } from './member-target.js';
@@ -38,6 +38,10 @@ export async function openMemberSite(
     if (url.pathname === '/live') return respond(200, 'alive\n');
     if (url.pathname === '/ready')
       return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
+    const scope = url.pathname === '/metrics' ? url.searchParams.get('scope') : null;
+    if (scope === 'proxy') return ownProxyMetrics(service);
+    if (scope === 'member') url.searchParams.set('member', service.report === undefined ? '' : shortName(self));
+    else if (scope !== null) return respond(400, 'The scope must be member or proxy.\n');
     watching ??= watch(machine, access, service, authorityFile);
     return (await watching).route(url, method);
   };
@@ -61,6 +65,12 @@ export async function openMemberSite(
   };
 }
 
+/** Starts no monitor, so scraping many proxies puts no load on the servers. */
+async function ownProxyMetrics({ proxy }: Service): Promise<HttpResponse> {
+  const { proxyMetrics } = await import('../proxy-site.js');
+  return proxy === null ? respond(200, '') : proxyMetrics(proxy);
+}
+
 interface Watching {
   readonly route: Route;
   readonly stop: () => void;
@@ -72,10 +82,9 @@ async function watch(
   service: Service,
   authorityFile: string | undefined,
 ): Promise<Watching> {
-  const [{ Monitor }, { RequestedMonitor }, { proxyMetrics }, { askMembersLoad }] = await Promise.all([
+  const [{ Monitor }, { RequestedMonitor }, { askMembersLoad }] = await Promise.all([
     import('../../../operations/monitoring/live/monitor.js'),
     import('./requested-monitor.js'),
-    import('../proxy-site.js'),
     import('./members-load.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
@@ -113,9 +122,7 @@ async function watch(
     if (configuredList !== service.configuredList) monitor.stop();
     configuredList = service.configuredList;
     const response = await monitor.route(url, method);
-    const { proxy } = service;
-    if (url.pathname !== '/metrics' || proxy === null) return response;
-    return joined(response, await proxyMetrics(proxy));
+    return url.pathname === '/metrics' ? joined(response, await ownProxyMetrics(service)) : response;
   };
   return { route, stop: () => monitor.stop() };
 }

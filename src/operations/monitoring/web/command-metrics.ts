@@ -9,8 +9,13 @@ import { EXPORTER_HELP, type Scrape } from './metrics.js';
 /** The limits for one server. The commands are those that have taken the most time. No label has a key or the name of a client. */
 const MOST = { commands: 100, summaries: 20, percentiles: 5, errors: 32 };
 
-export async function scrapeCommands(scrape: Scrape, { survey, status }: Monitor): Promise<void> {
-  await Promise.all(dataProbes(survey, status).map((probe) => scrapeServer(scrape, probe)));
+export async function scrapeCommands(
+  scrape: Scrape,
+  { survey, status }: Monitor,
+  isExported: (address: string) => boolean,
+): Promise<void> {
+  const probes = dataProbes(survey, status).filter(({ options }) => isExported(options.address));
+  await Promise.all(probes.map((probe) => scrapeServer(scrape, probe)));
 }
 
 async function scrapeServer(scrape: Scrape, probe: Probe): Promise<void> {

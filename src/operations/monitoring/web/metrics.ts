@@ -144,7 +144,12 @@ export class Scrape {
   }
 }
 
-export function scrapeTopology(status: Status, readings: Readings): Scrape {
+/** @param isExported selects the servers with detailed metrics. All have `redis_up`, because a dead one cannot report itself. */
+export function scrapeTopology(
+  status: Status,
+  readings: Readings,
+  isExported: (address: string) => boolean = () => true,
+): Scrape {
   const scrape = new Scrape();
   scrape.add(
     'vedette_health',
@@ -199,7 +204,7 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
     scrape.add('vedette_replica_lag_bytes', 'The bytes of the stream that a replica lacks.', lagBytes, {
       addr,
     });
-    if (answer !== null) scrapeMember(scrape, addr, answer, readings.timeMs);
+    if (answer !== null && isExported(addr)) scrapeMember(scrape, addr, answer, readings.timeMs);
   }
   return scrape;
 }

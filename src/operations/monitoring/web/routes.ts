@@ -3,6 +3,7 @@ import type { EventEmitter } from 'eventemitter3';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
 import { LoadReader } from '../load/load-reader.js';
+import { nameOfServer, type Status } from '../model/status.js';
 import { pageFilePath } from '../page-files.js';
 import { scrapeCommands } from './command-metrics.js';
 import { FailoverCounters } from './failover-counters.js';
@@ -56,9 +57,10 @@ export function routesOf(
       return respond(status, `${reason}\n`);
     }
     if (path === '/metrics') {
-      const scrape = scrapeTopology(monitor.status, monitor.survey.readings);
+      const isExported = serversOf(monitor.status, query.get('member'));
+      const scrape = scrapeTopology(monitor.status, monitor.survey.readings, isExported);
       for (const metric of counters.metricsAt(clock.monotonicMs())) scrape.registry.registerMetric(metric);
-      await scrapeCommands(scrape, monitor);
+      await scrapeCommands(scrape, monitor, isExported);
       return scrape.response();
     }
     if (path === '/status.json') return respond(200, JSON.stringify(monitor.status), 'application/json');
@@ -71,6 +73,15 @@ export function routesOf(
       ? respond(404, 'No such page.\n')
       : respond(200, disk.readFileSync(file()), `${type}; charset=utf-8`);
   };
+}
+
+/** Selects the data servers of one member by their addresses, or all instances if none is named. */
+function serversOf(status: Status, member: string | null): (address: string) => boolean {
+  if (member === null) return () => true;
+  const own = status.members.filter(
+    ({ address, role }) => role !== 'sentinel' && nameOfServer(status, address) === member,
+  );
+  return (address) => own.some((server) => server.address === address);
 }
 
 function stream(write: (text: string) => void, monitor: Monitor, lab: Lab | null): () => void {
