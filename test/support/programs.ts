@@ -29,6 +29,7 @@ declare module 'vitest' {
   }
 }
 
+export const SYSTEMD = '/lib/systemd/systemd';
 export const DEBIAN_GO_PATH = '/usr/share/gocode';
 const REDIS_PROGRAMS = ['redis-server', 'redis-sentinel', 'redis-cli', 'redis-check-aof', 'redis-benchmark'];
 
@@ -96,6 +97,11 @@ const PROGRAMS = {
   age: { name: 'age', howToGet: 'apt-get install age', isInstalled: () => isOnPath('age') },
   curl: { name: 'curl', howToGet: 'apt-get install curl', isInstalled: () => isOnPath('curl') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
+  systemd: {
+    name: 'systemd, Perl and Python',
+    howToGet: 'apt-get install systemd python3',
+    isInstalled: () => [SYSTEMD, '/usr/bin/perl', '/usr/bin/python3'].every((path) => existsSync(path)),
+  },
   script: {
     name: "util-linux's script",
     howToGet: 'apt-get install bsdutils',

@@ -11,7 +11,6 @@ import { hostOf, mayBeSkipped } from './listeners.js';
 /** The directive, and the reason in bytes. */
 export type Mistake = readonly [directive: keyof ServerConfig['values'], reason: string];
 
-/** The limit of Linux. */
 const SOCKET_PATH_BYTES = { bsd: 104, others: 108 };
 
 export function* portMistakes({ disk, processes }: Platform, { values }: ServerConfig): Iterable<Mistake> {
