@@ -89,6 +89,25 @@ test('Prometheus accepts the configuration, and its login gets the metrics', LIM
   expect(await members.statusOf(1, '/metrics', { headers })).toBe(200);
 });
 
+test('the scope of a scrape selects all servers, the own one, or only the proxy', LIMIT, async () => {
+  const headers = { authorization: `Basic ${btoa('prometheus:secret')}` };
+  const scrape = async (query: string): Promise<string> =>
+    (await fetch(`http://${members.hostOf(2)}:${members.port + 2000}/metrics${query}`, { headers })).text();
+  const serversIn = async (query: string, metric: string): Promise<string[]> => [
+    ...new Set((await scrape(query)).match(new RegExp(`(?<=^redis_${metric}{addr=")[^"]+`, 'gm'))),
+  ];
+  await clientAt(members, 1).set('scraped', 1);
+  await expect.poll(() => serversIn('', 'db_keys'), LIMIT).toHaveLength(3);
+  for (const metric of ['db_keys', 'commands_total', 'instance_info'])
+    await expect
+      .poll(() => serversIn('?scope=member', metric), LIMIT)
+      .toEqual([`${members.hostOf(2)}:${members.port + 10_000}`]);
+  await clientAt(members, 1).del('scraped');
+  expect(await scrape('?scope=member')).toMatch(/^vedette_health [^]*^vedette_proxy_has_master 1/m);
+  expect(new Set((await scrape('?scope=proxy')).match(/^[a-z]+_[a-z]+/gm))).toEqual(new Set(['vedette_proxy']));
+  expect(await members.statusOf(2, '/metrics?scope=other', { headers })).toBe(400);
+});
+
 test('the group goes back to the moment before FLUSHALL', LIMIT, async () => {
   const client = clientAt(members, 1);
   await client.mset('order:1', 'paid', 'order:2', 'open');

@@ -1,6 +1,6 @@
 /** An operator's slips and a bad sector, with real members of `vedette serve`. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -39,6 +39,23 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
     expect([plain.status, plain.stdout]).toEqual([1, expect.stringContaining('folder of a running member')]);
     await members.stop(1, 'SIGKILL');
     members.start(1, [1]);
+    await members.untilReady(1);
+  });
+
+  test('invalid user lines are refused before anything starts, without their passwords', async () => {
+    const members = await formed([]);
+    const [main, included] = ['main.conf', 'users.conf'].map((name) => join(members.directory, name));
+    const valid = 'user app on >hidden ~* +@read +cluster|slots\n';
+    writeFileSync(main, `${valid}user typo on >hidden +gte\ninclude ${included}\n`);
+    writeFileSync(included, 'user other on #hidden\n');
+    const flags = ['--members', members.nameOf(1), '--dir', members.folderOf(1), '--config', main];
+    const { status, output } = await members.run('serve', ...flags);
+    expect(output).toContain(`${main}, line 2: Error in user declaration '+gte': Unknown command`);
+    expect(output).toContain(`${included}, line 1: Error in user declaration '#***'`);
+    expect(output).not.toMatch(/hidden|Listening/);
+    expect([status, existsSync(members.folderOf(1))]).toEqual([1, false]);
+    writeFileSync(main, valid);
+    members.start(1, [1], '--config', main);
     await members.untilReady(1);
   });
 

@@ -6,6 +6,7 @@ import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { servedPorts } from '../../src/apps/vedette/up/served-topology.js';
 import { waitForFreePorts } from '../../src/apps/topologies/topology.js';
+import type { Load } from '../../src/operations/monitoring/load/load.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
@@ -38,6 +39,12 @@ test(
 
     await expect.poll(() => terminal.errors || terminal.takesKeys, PATIENTLY).toBe(true);
     await untilOk(port + 1999, 'health/failover');
+    const proxiedCommands = async (at: number): Promise<number> => {
+      const { waits } = (await (await fetch(`http://127.0.0.1:${at}/load.json`)).json()) as Load;
+      return waits?.buckets.reduce((sum, { commands }) => sum + commands, 0) ?? 0;
+    };
+    for (const dashboardPort of [port + 1999, port + 2000])
+      await expect.poll(() => proxiedCommands(dashboardPort), PATIENTLY).toBeGreaterThan(0);
     await press('s', /member-\d +127\.0\.0\.1:\d+ +\d+ +master +up/);
     await press('k', /member-\d .*exit.*SIGKILL/, /client .*master .*127\.0\.0\.1/, /no gap/);
     await press('r', /member-\d .*restarted/);
@@ -48,6 +55,8 @@ test(
     await press('q');
     expect(await ended).toBe(0);
     expect(terminal.output).not.toMatch(/a gap|gets the error/);
+    for (const internal of servedPorts(port).filter((each) => each >= port + 10_000))
+      expect(terminal.output).not.toContain(`:${internal}`);
     await waitForFreePorts(platform, servedPorts(port));
     expect(readFileSync(join(directory, 'member-1', 'member.log'), 'utf8')).toContain('Listening on');
 

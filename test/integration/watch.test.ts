@@ -193,5 +193,9 @@ test('a master is killed by its button, and each phase appears', async () => {
     `ms127.0.0.1:${sentinelPort} wins`,
   );
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
+  await page.setViewportSize({ width: 1400, height: 900 });
+  await page.evaluate("document.querySelector('aside').style.height = '5000px'");
+  const load = await page.locator('.cards').first().boundingBox();
+  expect(load!.y + Number(await page.evaluate('scrollY')), 'the load is beside a long sidebar').toBeLessThan(5000);
   expect(errors).toEqual([]);
 });

@@ -64,7 +64,7 @@ function Page() {
         {headlineOf(status, utcOffsetMs).join(' ')}
       </h1>
       <main>
-        <div>
+        <div class="members">
           {served === undefined ? (
             <Topology status={status} lab={lab} act={act} />
           ) : (
@@ -98,13 +98,13 @@ function Page() {
           ))}
           <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
         </aside>
-        <div>{lab !== null && <Load lab={lab} act={act} />}</div>
-      </main>
+        {lab !== null && <Load lab={lab} act={act} />}
       <LoadCards>
         <Card title="Commands a second" hint={served === undefined ? 'at the masters' : 'from applications'}>
           <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
         </Card>
       </LoadCards>
+      </main>
     </>
   );
 }

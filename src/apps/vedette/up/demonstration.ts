@@ -10,6 +10,8 @@ export interface Demonstration {
   readonly topology: Topology;
   readonly observer: LocalObserver;
   readonly proxy: TopologyProxy | null;
+  /** The addresses to show in place of internal ones. */
+  readonly publicAddresses?: ReadonlyMap<string, string>;
   /** A master at the start. */
   readonly firstMaster: Member;
   /** The topology as a target for the code of `vedette status`. */

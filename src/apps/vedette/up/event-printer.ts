@@ -3,6 +3,7 @@
  * printed once, unless the output is verbose.
  */
 import { STEPS } from '../../../failover/steps.js';
+import { withNames } from '../../../operations/monitoring/format.js';
 import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
 import { releasedSign } from '../../../operations/monitoring/live/released-names.js';
 import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
@@ -25,6 +26,7 @@ export class EventPrinter {
     private readonly screen: Screen,
     private readonly observer: LocalObserver,
     private readonly isVerbose: boolean,
+    private readonly publicAddresses: ReadonlyMap<string, string> = new Map(),
   ) {
     observer.on('step', (step) => this.show(step));
   }
@@ -50,7 +52,7 @@ export class EventPrinter {
     );
     if (words === null || this.shownSteps.has(`${step.sign} ${words}`)) return;
     this.shownSteps.add(`${step.sign} ${words}`);
-    this.print(step, sighting, words);
+    this.print(step, sighting, withNames(words, this.publicAddresses));
   }
 
   private print(step: LiveStep, { timeMs, observer, event }: Sighting, detail: string): void {

@@ -5,10 +5,11 @@ import { addressOf, parseMemberName, type MemberName } from '../../../member/mod
 import { LabError } from '../../topologies/errors.js';
 import { Member } from '../../topologies/member.js';
 import { executablePath } from '../../topologies/programs.js';
-import { startTopologyProxy, type TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
 import { MemberAccess } from '../serve/member-access.js';
+import { startServedProxy } from './served-proxy.js';
 
 const MEMBER_COUNT = 3;
 const PORT_KINDS = ['clients', 'http', 'peers', 'server', 'sentinel'] as const;
@@ -90,7 +91,7 @@ export class ServedTopology extends Topology {
   }
 
   protected async bringUp(leftMs: () => number): Promise<void> {
-    const { platform, names, masterName } = this;
+    const { platform, names } = this;
     await Promise.all(this.members.map((member) => member.start(leftMs())));
     const access = new MemberAccess(platform, NO_LOGIN);
     for (const [index, member] of this.members.entries())
@@ -102,13 +103,7 @@ export class ServedTopology extends Topology {
         const { isReady, notes } = await access.ask(names[index]);
         return isReady ? null : `${member.name}. ${notes.join(' ')}`;
       });
-    const sentinels = names.map((name) => addressOf(name, 'sentinel'));
-    this.proxy ??= await startTopologyProxy(
-      platform,
-      this,
-      { sentinels, name: masterName },
-      this.settings.port - 1,
-    );
+    this.proxy ??= await startServedProxy(platform, names, this.settings.port - 1);
   }
 
   protected openRelays(): Promise<void> {

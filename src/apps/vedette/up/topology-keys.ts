@@ -111,8 +111,11 @@ export class TopologyKeys {
     const name: Column = { title: 'PROCESS', cell: ({ address }) => memberAt(address)?.name ?? '' };
     const pid: Column = { title: 'PID', cell: ({ address }) => String(memberAt(address)?.pid ?? '') };
     const detail = status.mode === 'cluster' ? groupColumn(status) : VERSION;
+    const { publicAddresses } = this.demonstration;
+    const shownAddress: Column = { ...ADDRESS, cell: ({ address }) => publicAddresses?.get(address) ?? address };
+    const rows = status.members.filter(({ role }) => status.served === undefined || role !== 'sentinel');
     screen.line();
-    printMembers(screen, status.members, [name, ADDRESS, pid, ROLE, STATE, LAG, detail]);
+    printMembers(screen, rows, [name, shownAddress, pid, ROLE, STATE, LAG, detail]);
     printSummary(screen, status);
     screen.line();
   }

@@ -71,6 +71,10 @@ class ServeDemonstration implements Demonstration {
     });
   }
 
+  get publicAddresses(): ReadonlyMap<string, string> {
+    return new Map(this.topology.names.map((name) => [formatAddress(addressOf(name, 'server')), name]));
+  }
+
   access(): Promise<Access> {
     return accessToMembers(
       this.platform,

@@ -78,7 +78,7 @@ async function show(
   askedToEnd: Promise<void>,
 ): Promise<number> {
   const { topology, observer, proxy } = demonstration;
-  const printer = new EventPrinter(screen, observer, isVerbose);
+  const printer = new EventPrinter(screen, observer, isVerbose, demonstration.publicAddresses);
   for (const member of topology.members) {
     member.on('exit', ({ code, signal }, timeMs) => {
       const how = signal === null ? `with status ${code}` : `by ${signal}`;
