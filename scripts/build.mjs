@@ -12,6 +12,7 @@ import { compileKernels } from './build/kernels.mjs';
 import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
 import { writeLicences } from './build/licences.mjs';
 import { bundlePage, copyChartLibrary } from './build/page.mjs';
+import { writeSbom } from './build/sbom.mjs';
 import { describeTypes } from './build/types.mjs';
 
 const startedAtMs = Date.now();
@@ -22,6 +23,7 @@ describeTypes();
 copyChartLibrary();
 export const isBundled = await bundle();
 writeLicences();
+writeSbom();
 removeStale(dist);
 if (isBundled) compileAhead();
 

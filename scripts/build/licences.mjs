@@ -11,8 +11,12 @@ export function noteCopied(path) {
   if (folder !== undefined) folders.add(folder);
 }
 
+export function copiedPackages() {
+  return [...folders].sort().map(readPackage);
+}
+
 export function writeLicences() {
-  const packages = [...folders].sort().map(readPackage);
+  const packages = copiedPackages();
   const titlesByText = new Map();
   for (const each of packages) {
     const text = each.text || textOfSibling(each, packages);

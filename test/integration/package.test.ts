@@ -58,12 +58,33 @@ const packedText = (name: string): string => readFileSync(join(installed.directo
 
 test('an installation is small, and has the licences of the bundled libraries', () => {
   const { dependencies } = JSON.parse(packedText('package.json')) as { dependencies: object };
-  expect(Object.keys(dependencies)).toEqual(['eventemitter3']);
-  expect(packed.length).toBeLessThan(2400);
-  const sizes = packed.map((name) => statSync(join(installed.directory, name)).size);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(29_000_000);
+  expect(Object.keys(dependencies)).toEqual(['commander', 'eventemitter3', 'pino', 'redis-parser']);
+  const { packages } = JSON.parse(readFileSync(join(MODULES, '../package-lock.json'), 'utf8')) as {
+    packages: Record<string, { dev?: true }>;
+  };
+  const ofDependencies = Object.entries(packages)
+    .flatMap(([path, { dev }]) => (path === '' || dev ? [] : join(MODULES, '..', path)))
+    .flatMap((path) => readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => join(path, name)));
+  const paths = [...packed.map((name) => join(installed.directory, name)), ...ofDependencies];
+  expect(paths.length).toBeLessThan(2400);
+  expect(paths.reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(29_000_000);
   for (const name of ['@aws-sdk/client-s3', 'age-encryption', 'chart.js', 'commander', 'pino', 'preact'])
     expect(packedText('dist/THIRD-PARTY-LICENSES.txt')).toContain(`\n${name} `);
+});
+
+test('the SBOM lists every library in the bundles, and the declared versions', () => {
+  const { components } = JSON.parse(packedText('dist/sbom.cdx.json')) as {
+    components: { name: string; purl: string }[];
+  };
+  const bundled = packed
+    .filter((name) => /^dist.*\.[cm]?js$/.test(name))
+    .flatMap((name) => [...packedText(name).matchAll(/\/\/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/g)])
+    .map(([, name]) => name);
+  expect(bundled).toContain('@aws-sdk/client-s3');
+  expect(components.map(({ name }) => name)).toEqual(expect.arrayContaining([...new Set(bundled), 'chart.js']));
+  const { dependencies } = JSON.parse(packedText('package.json')) as { dependencies: Record<string, string> };
+  for (const [name, version] of Object.entries(dependencies))
+    expect(components.map(({ purl }) => purl)).toContain(`pkg:npm/${name}@${version}`);
 });
 
 test('the bundles need no other package', () => {

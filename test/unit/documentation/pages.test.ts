@@ -105,6 +105,8 @@ describe.each(['README.md', ...GUIDES, ...REFERENCE, ...INTERNALS])('%s', (page)
   test('names only npm scripts and files that exist', () => {
     for (const [, name] of textOf(page).matchAll(/npm run ([a-z:-]+)/g))
       expect(Object.keys(scripts)).toContain(name);
+    for (const [, name] of textOf(page).matchAll(/npm run bench -- ([a-z-]+)/g))
+      expect(existsSync(join(ROOT, `test/bench/${name}.mjs`)), name).toBe(true);
     for (const [, path] of textOf(page).matchAll(/node ((?:test|scripts)\/\S+\.mjs)/g))
       expect(existsSync(join(ROOT, path)), path).toBe(true);
   });

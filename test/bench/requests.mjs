@@ -5,7 +5,7 @@
  * Two ratios are printed, both above 1 if vedette-server is better: the CPU time of the whole process for a request, and
  * the throughput. On a machine with other work the CPU time is the steadier one.
  *
- *   npm run bench -- [--starts 2] [--rounds 2] [--depths 1,16,64] [--tests set,get,incr,lpush,hset,mset]
+ *   npm run bench -- requests [--starts 2] [--rounds 2] [--depths 1,16,64] [--tests set,get,incr,lpush,hset,mset]
  *                    [--requests N] [--keyspace 100000] [--size 64] [--clients 50]
  */
 import { alternate, median, printTable, readOptions, redisBenchmark, withPool } from './support/harness.mjs';
