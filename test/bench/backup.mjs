@@ -3,7 +3,7 @@
  * load goes into a new server. Of ten keys eight are strings of 64 bytes, one is such a string with an expire time, and one is a hash of
  * five fields. The table has the medians of the rounds.
  *
- *   npm run bench:backup -- [--keys 1000000,10000000] [--rounds 3] [--engine vedette]
+ *   npm run bench -- backup [--keys 1000000,10000000] [--rounds 3] [--engine vedette]
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -6,7 +6,7 @@
  * runs with `--election-delay fast`). The third one is the number of acknowledged writes that the new masters do not
  * have.
  *
- *   npm run bench:cluster-failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--node-timeout 1000]
+ *   npm run bench -- cluster-failover [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--node-timeout 1000]
  *     [--election-delay fast] [--masters 7 --failing 3] [--replicas 1]
  *
  * `--engines vedette,vedette+durable --replicas 2` shows what durable groups cost. `--engines mixed` has Redis masters with

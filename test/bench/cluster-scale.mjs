@@ -3,7 +3,7 @@
  * the messages and the processor time of idle nodes, and the time from the kill of a master to the first write on its
  * replica.
  *
- *   npm run bench:cluster-scale -- [--nodes 30] [--engines vedette,stock] [--rounds 1] [--idle-seconds 20]
+ *   npm run bench -- cluster-scale [--nodes 30] [--engines vedette,stock] [--rounds 1] [--idle-seconds 20]
  *                                  [--node-timeout 15000]
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,10 +2,10 @@
  * Compares the CPU time of every data command with that in another server. docs/internals/benchmarks.md describes the method.
  * It needs Linux, because it reads the CPU time and the memory of the servers from /proc.
  *
- *   npm run bench:commands -- [--stock valkey-server] [--ours PROGRAM] [--setup plain,production,observed]
+ *   npm run bench -- commands [--stock valkey-server] [--ours PROGRAM] [--setup plain,production,observed]
  *     [--group hash,jobs] [--only hget,bullmq] [--size small|large] [--pipeline 16] [--clients 50] [--keys 50000]
  *     [--rounds 3] [--round-ms 25] [--quick] [--json | --markdown]
- *   npm run bench:commands -- --memory [--only hash,long-stream] [--values 1000000]
+ *   npm run bench -- commands --memory [--only hash,long-stream] [--values 1000000]
  */
 import { dataCommands } from '../../dist/engine/commands/index.js';
 import { CaseRunner } from './commands/harness/case-runner.mjs';

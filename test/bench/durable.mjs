@@ -3,7 +3,7 @@
  * redis-benchmark on both masters alternately. In the durable group a reply waits until a replica has the write, so the
  * latency grows by a round trip, and the replicas send an acknowledgement after each turn.
  *
- *   npm run bench:durable -- [--rounds 3] [--depths 1,16] [--tests set,get] [--clients 50] [--requests N]
+ *   npm run bench -- durable [--rounds 3] [--depths 1,16] [--tests set,get] [--clients 50] [--requests N]
  */
 import { durableGroupProblem } from '../../dist/apps/topologies/durability.js';
 import { replicationProblem } from '../../dist/apps/topologies/readiness.js';

@@ -3,7 +3,7 @@
  * Three members of `vedette serve` stand beside three stock servers with logs, three sentinels and HAProxy, and beside a proxy,
  * a master and one replica in bare Node. All their processes count. It needs Linux, python3 and haproxy.
  *
- *   npm run bench:everyday -- [--stock valkey-server] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
+ *   npm run bench -- everyday [--stock valkey-server] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
  *
  * The sides take turns. A wait counts from the moment at which its request was due. For the last case the groups get `--keys` further
  * keys, and their masters rewrite the log without a break.

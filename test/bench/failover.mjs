@@ -4,7 +4,7 @@
  * down-after: first for a client that polls the replicas, then for a client that waits for a sentinel's +switch-master
  * message. The third figure is the number of acknowledged writes that the new master does not have.
  *
- *   npm run bench:failover -- [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--down-after 1000]
+ *   npm run bench -- failover [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--down-after 1000]
  *
  * With `+tls` behind an engine all connections use TLS: `--engines vedette,vedette+tls` shows what that costs.
  * With `+durable` the servers form a durable group. `mixed` has Redis servers under Vedette's sentinels.

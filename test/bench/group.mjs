@@ -3,7 +3,7 @@
  * with two replicas and logs behind HAProxy in TCP mode, and behind twemproxy. Sentinels do not count. It needs Linux, haproxy,
  * nutcracker (twemproxy) and redis-benchmark.
  *
- *   npm run bench:group -- [--stock valkey-server] [--rounds 3] [--percent 100]
+ *   npm run bench -- group [--stock valkey-server] [--rounds 3] [--percent 100]
  *
  * The three set-ups take turns with each load, from 50 clients on 2000 keys. `--percent` shortens the rounds.
  */

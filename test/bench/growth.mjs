@@ -5,7 +5,7 @@
  *   memory   the memory of a million strings, compared with redis-server if it is installed
  * The ratios matter more than the times, which depend on the machine.
  *
- * usage: node test/bench/growth.mjs [--huge] [--only costs|stalls|memory]
+ * usage: npm run bench -- growth [--huge] [--only costs|stalls|memory]
  *   --huge   measures stalls with ten million elements and seventeen million keys instead of a million of each; needs
  *            gigabytes of memory and some minutes
  */

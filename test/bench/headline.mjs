@@ -2,7 +2,7 @@
  * Measures failovers beside Redis and Valkey: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
  * processes, lets ioredis push numbers to lists at full speed, kills the master, and reads the lists from its successor.
  *
- *   npm run bench:headline -- [--kills 20] [--rows serve,sentinel,cluster] [--port 12500] [--write]
+ *   npm run bench -- headline [--kills 20] [--rows serve,sentinel,cluster] [--port 12500] [--write]
  *
  * `--write` puts the table into docs/performance.md, with the measured rows alone, and needs 20 kills.
  * The stock programs are those of `npm run fetch-oracles`.

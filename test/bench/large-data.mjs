@@ -2,7 +2,7 @@
  * Compares the CPU time of the commands whose work grows with the data with that in another server. Such a command is rare, so
  * by default it runs once, without a warm-up. The time ends when the server is idle again, and so includes work that it has put off.
  *
- *   npm run bench:large-data -- [--stock valkey-server] [--group keys,hash] [--only keys,zrange] [--elements 1000000] [--rounds 1]
+ *   npm run bench -- large-data [--stock valkey-server] [--group keys,hash] [--only keys,zrange] [--elements 1000000] [--rounds 1]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MeasuredServer } from './commands/harness/measured-server.mjs';

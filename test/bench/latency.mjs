@@ -3,7 +3,7 @@
  * redis-server can serve. A latency begins at the time for which the request was planned, so no stall is hidden. The
  * servers are measured in turn, and the median of the rounds is printed.
  *
- *   npm run bench:latency -- [--rounds 5] [--seconds 5] [--keys 100000] [--size 64] [--rate N]
+ *   npm run bench -- latency [--rounds 5] [--seconds 5] [--keys 100000] [--size 64] [--rate N]
  */
 import { connect } from 'node:net';
 import { encode } from './support/connection.mjs';

@@ -2,7 +2,7 @@
  * Compares this build with another one for a single client of a durable group with its proxy: the CPU time of the servers and the
  * proxy for a request, and the median latency. A ratio is the median over the rounds of the other build's figure divided by this one's.
  *
- *   npm run bench:lone-client -- --other BIN_DIRECTORY [--sizes 100,50000,1000000] [--tests set,get] [--rounds 7] [--clients 1]
+ *   npm run bench -- lone-client --other BIN_DIRECTORY [--sizes 100,50000,1000000] [--tests set,get] [--rounds 7] [--clients 1]
  */
 import { dirname } from 'node:path';
 import { executablePath } from '../../dist/apps/topologies/programs.js';

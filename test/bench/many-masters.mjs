@@ -3,7 +3,7 @@
  * until all replicas are promoted and until all sentinels name them, both minus down-after, then the number of attempts and
  * of orders to become master, and the CPU time of the three sentinels. Linux only.
  *
- *   npm run bench:many-masters -- [--masters 100,500] [--trials 3] [--faults kill,pause] [--down-after 3000]
+ *   npm run bench -- many-masters [--masters 100,500] [--trials 3] [--faults kill,pause] [--down-after 3000]
  *     [--sentinels vedette,vedette,vedette]
  *
  * A sentinel is `vedette`, `stock`, or the path of a server program.

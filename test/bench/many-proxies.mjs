@@ -1,7 +1,7 @@
 /**
  * The failover pause of a group with one proxy and with many. It needs Linux.
  *
- *   node test/bench/many-proxies.mjs [--proxies 1000] [--trials 3] [--program another/bin/vedette]
+ *   npm run bench -- many-proxies [--proxies 1000] [--trials 3] [--program another/bin/vedette]
  *
  * The measured proxy has this process to itself, as beside an application, and subscribes last, so it is the last to get an update.
  * The others share a second process with the lowest priority, because they would have machines of their own. Each has a client.

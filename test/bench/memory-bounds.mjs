@@ -2,7 +2,7 @@
  * Measures the resident memory of a cache under eviction, of a server after mass deletion, and of a replica that
  * synchronises again and again. docs/internals/benchmarks.md describes the method. It needs Linux.
  *
- *   npm run bench:memory-bounds -- [eviction] [deletion] [replica] [--server PROGRAM] [--maxmemory-mb 200] [--type hash]
+ *   npm run bench -- memory-bounds [eviction] [deletion] [replica] [--server PROGRAM] [--maxmemory-mb 200] [--type hash]
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -4,7 +4,7 @@
  * such a string with an expiry time, and one is a hash of five fields. The target is one server without persistence, like the Redis
  * replica, or with `--members 3` a group of `vedette serve`. The table has the medians of the rounds.
  *
- *   npm run bench:migration -- [--megabytes 200,2000] [--value-bytes 100] [--rounds 3] [--members 0] [--engine stock]
+ *   npm run bench -- migration [--megabytes 200,2000] [--value-bytes 100] [--rounds 3] [--members 0] [--engine stock]
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -2,7 +2,7 @@
  * Overloads three members of `vedette serve` with their defaults, and a stock master with two replicas, AOFs and sentinels. Both get the
  * same commands. Meanwhile a bystander sends INCR every 10 ms on a connection of its own. It needs Linux.
  *
- *   node test/bench/overload.mjs [--stock .oracles/redis8/bin/redis-server] [--seconds 10] [--megabytes 270] [part of a load's name ...]
+ *   npm run bench -- overload [--stock .oracles/redis8/bin/redis-server] [--seconds 10] [--megabytes 270] [part of a load's name ...]
  *
  * `--seconds` is the approximate work of a burst or pipeline. `--stock none` measures only Vedette.
  */

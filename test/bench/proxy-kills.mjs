@@ -3,7 +3,7 @@
  * never reconnect. It prints their errors, the writes that were lost or ran twice, the reads that saw a later write, and the
  * longest wait for a pipeline after each kill.
  *
- *   npm run bench:proxy-kills -- [--kills 50] [--modes durable,plain] [--clients 4] [--think-ms 0] [--json]
+ *   npm run bench -- proxy-kills [--kills 50] [--modes durable,plain] [--clients 4] [--think-ms 0] [--json]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';

@@ -1,9 +1,9 @@
 /**
  * Measures the proxy.
  *
- *   npm run bench:proxy -- cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
- *   npm run bench:proxy -- planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover,sigterm] [--durable]
- *   npm run bench:proxy -- cluster [--parts pauses,cpu,memory] [--trials 3] [--writers 16] [--rounds 5] [--requests 100000] [--shards 3,30]
+ *   npm run bench -- proxy cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
+ *   npm run bench -- proxy planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover,sigterm] [--durable]
+ *   npm run bench -- proxy cluster [--parts pauses,cpu,memory] [--trials 3] [--writers 16] [--rounds 5] [--requests 100000] [--shards 3,30]
  *
  * `cpu` prints the proxy's CPU time per request beside that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
  * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers, and their pauses. `mixed` has Redis servers under

@@ -2,7 +2,7 @@
  * Many clients connect to the master's member of `vedette serve` at the same moment, log in, and write once a second. A client that
  * has no reply within its timeout closes its connection and connects again immediately. It needs Linux.
  *
- *   node test/bench/reconnect-storm.mjs [--clients 3000] [--timeout 1000] [--limit 60] [--tls] [--info] [--program another/bin/vedette]
+ *   npm run bench -- reconnect-storm [--clients 3000] [--timeout 1000] [--limit 60] [--tls] [--info] [--program another/bin/vedette]
  *
  * With `--info` each client sends INFO before its first write, like the ready check of ioredis.
  * A further connection measures how long the member's event loop and its server leave a PING unanswered.

@@ -4,7 +4,7 @@
  * and the synchronisation a client writes one key after the other, and notes how long it waits. Needs twice the memory of a
  * dataset.
  *
- *   npm run bench:recovery -- [--data strings,documents,collections] [--scale 1] [--ours vedette] [--stock valkey-server]
+ *   npm run bench -- recovery [--data strings,documents,collections] [--scale 1] [--ours vedette] [--stock valkey-server]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Connection } from './support/connection.mjs';

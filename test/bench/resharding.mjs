@@ -6,7 +6,7 @@
  * nodes; a manager with a number, as `vedette-cli:100`, moves them key by key with so many keys for each MIGRATE. The
  * latencies of the clients before the resharding are printed, too.
  *
- *   npm run bench:resharding -- [--keys 1000000] [--slots 4096] [--nodes stock,vedette]
+ *   npm run bench -- resharding [--keys 1000000] [--slots 4096] [--nodes stock,vedette]
  *                               [--managers redis-cli,vedette-cli] [--rounds 1] [--rate 1000] [--pipeline 10]
  *                               [--value-bytes 32] [--warm]
  */

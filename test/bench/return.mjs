@@ -2,7 +2,7 @@
  * Measures how long a replica with an AOF needs until it has all data: with an empty folder, after a kill, and after a kill and more
  * writes than the backlog in memory holds. It needs about three times the size in memory, and six times on disk.
  *
- *   npm run bench:return -- [--megabytes 200,2000] [--servers vedette,valkey-server]
+ *   npm run bench -- return [--megabytes 200,2000] [--servers vedette,valkey-server]
  */
 import { createHash } from 'node:crypto';
 import { Connection } from './support/connection.mjs';

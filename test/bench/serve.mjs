@@ -2,7 +2,7 @@
  * Measures `vedette serve` with three members in network namespaces. A client without retries increments a counter at a member
  * that stays. The pause is its longest wait for a reply.
  *
- *   unshare --net npm run bench:serve -- [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
+ *   unshare --net npm run bench -- serve [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,7 +2,7 @@
  * Compares the processor time that a master with a replica needs for a write in a session and for one without. The clients send
  * what a proxy sends: pipelines of SET, and in a session SESSION CONFIRM in front of each pipeline.
  *
- *   npm run bench:sessions -- [--rounds 5] [--depths 1,16] [--clients 50] [--requests N]
+ *   npm run bench -- sessions [--rounds 5] [--depths 1,16] [--clients 50] [--requests N]
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';

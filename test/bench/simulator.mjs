@@ -3,7 +3,7 @@
  * idle sentinels, and the processor time of a run of each kind. Only the second half of the work is measured, because
  * V8 compiles the code during the first half.
  *
- *   node test/bench/simulator.mjs [--minutes 30] [--seeds 40] [--from 1]
+ *   npm run bench -- simulator [--minutes 30] [--seeds 40] [--from 1]
  */
 import { drawPlan } from '../../dist/apps/simulator/plan/draw-plan.js';
 import { RUN_KINDS } from '../../dist/apps/simulator/plan/plan.js';

@@ -2,7 +2,7 @@
  * Checks every reply and the final data of real members behind a proxy, with values from 1 byte to 40 MB, new connections, and
  * masters that are paused or killed. It exits with 1 after a wrong reply, wrong data or a reply mismatch, and lists all errors.
  *
- *   node test/bench/soak.mjs [--minutes 10] [--cluster] [--clients 6] [--port 7611]
+ *   npm run bench -- soak [--minutes 10] [--cluster] [--clients 6] [--port 7611]
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -7,7 +7,7 @@
  *   last answer     the greatest age of the last answer that a sentinel had from the new master
  *   suspicions      how often a sentinel suspected the new master (+sdown)
  *
- *   node test/bench/tls-reconnect.mjs [--clients 1000] [--trials 3] [--down-after 1000]
+ *   npm run bench -- tls-reconnect [--clients 1000] [--trials 3] [--down-after 1000]
  *
  * The clients run in a process of their own. On a machine with two cores they take half of the time.
  */

@@ -2,7 +2,7 @@
  * Measures a consistency check of three members: the master's CPU time against that of a snapshot, and the latency of a writing client.
  * It needs Linux, about four times the size in memory, and eight times on disk.
  *
- *   node test/bench/verify.mjs [--megabytes 200] [--data strings,blobs,hashes,collections] [--rounds 3]
+ *   npm run bench -- verify [--megabytes 200] [--data strings,blobs,hashes,collections] [--rounds 3]
  */
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -2,7 +2,7 @@
  * The delay from a step of a failover to its line in the page, and the CPU time of `vedette watch` for a large cluster.
  * Needs Linux, Chromium and redis-server.
  *
- *   node test/bench/watch.mjs [delay|cost] [folder for screenshots]
+ *   npm run bench -- watch [delay|cost] [folder for screenshots]
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

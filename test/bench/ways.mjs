@@ -4,7 +4,7 @@
  *
  * It makes namespaces of its own, so it needs root, and iproute2, nftables, haproxy, keepalived, curl, python3-redis and ruby-redis.
  *
- *   npm run bench:ways -- [--trials 3] [--events power,cut] [--seconds 12]
+ *   npm run bench -- ways [--trials 3] [--events power,cut] [--seconds 12]
  */
 import { spawnSync } from 'node:child_process';
 import { loadavg } from 'node:os';

@@ -1,4 +1,4 @@
-/** The commands of `bench:large-data`. The keys `a` and `b` have half of their elements in common. */
+/** The commands of `npm run bench -- large-data`. The keys `a` and `b` have half of their elements in common. */
 const IN_COMMAND = 500;
 
 const member = (n) => `member:${String(n).padStart(8, '0')}`;
