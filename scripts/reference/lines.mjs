@@ -8,22 +8,22 @@ export const LINES = {
     'min-replicas-to-acknowledge':
       'replicas that must have a write before its reply; above 0 is [durable mode](../durability.md)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
-    'durable-group-file': 'the [state of a counted server](durability.md#the-group-file), in `dir`',
+    'durable-group-file': 'the [voting state](durability.md#the-group-file), in `dir`',
     'durable-election-timeout':
       'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
     'durable-down-when-refused':
-      "with that timeout they elect at once when the master's port refuses connections",
+      "with that timeout they elect immediately when the master's port refuses connections",
     'durable-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the master that they elect',
     'durable-handicap': '0 to 15; the lowest takes over among equal replicas. `vedette serve` measures it',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
     'durable-name': 'the name of the member; `vedette serve` sets it',
-    'durable-wish': 'the names of the members that are to vote, with commas; `vedette serve` sets it',
+    'durable-wish': 'the desired voters, comma-separated; `vedette serve` sets it',
     'durable-wish-version': 'the version of the layout with these names; `vedette serve --cluster` sets it',
     'durable-witness':
       'host and port of the [witness](../production.md#two-machines-and-a-witness); `vedette serve` sets it',
-    'shutdown-hand-over': 'a durable master hands over before it shuts down',
+    'shutdown-hand-over': 'a durable master switches over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
     'aof-checksum':
@@ -35,10 +35,10 @@ export const LINES = {
     'repl-backlog-disk-size':
       'a replica gets up to this size of missed writes from the AOF, or up to the size of its base if that is larger; 0: none',
     'maxclients-exempt-users':
-      'users that can [log in beyond `maxclients`](member.md#too-many-clients), in one argument with blanks between them',
+      'users that can [log in beyond `maxclients`](member.md#too-many-clients), space-separated in one argument',
     'aof-resume-replication':
-      '[resynchronise partially](persistence.md#after-a-restart) after loading the AOF',
-    'cluster-down-when-refused': '[replace a dead master at once](../fast-failover.md)',
+      '[resynchronize partially](persistence.md#after-a-restart) after loading the AOF',
+    'cluster-down-when-refused': '[replace a dead master immediately](../fast-failover.md)',
     'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
     'cluster-forget-timeout':
       'milliseconds until [a failed node is forgotten](../guards.md#addresses-that-are-gone); 0 is never',
@@ -47,7 +47,7 @@ export const LINES = {
       'replace [a master that cannot write](../guards.md#a-master-that-cannot-write)',
     'session-max-reply-bytes': 'unconfirmed replies that one [session](proxy.md#each-command-once) keeps',
     'session-max-memory':
-      'bytes for all sessions; those without a connection go first; 0 switches sessions off',
+      'bytes for all sessions; disconnected ones are evicted first; 0 switches sessions off',
     'session-timeout':
       "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
     'message-backlog-size':
@@ -61,7 +61,7 @@ export const LINES = {
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {
-    'down-when-refused': '`yes`: [replace a dead master at once](../fast-failover.md)',
+    'down-when-refused': '`yes`: [replace a dead master immediately](../fast-failover.md)',
     'forget-after-milliseconds':
       'when [lost replicas and sentinels are forgotten](../guards.md#addresses-that-are-gone)',
     'preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
@@ -74,9 +74,9 @@ export const LINES = {
       'unknown',
       'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](proxy.md#each-command-once)',
     ],
-    OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the folder of another group'],
-    OLDRELEASE: ['no', 'a member is too old to share the group; the text names the way to upgrade'],
-    REFUSED: ['no', 'a member cannot carry out an order of `vedette group`'],
+    OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the data directory of another group'],
+    OLDRELEASE: ['no', 'a member is too old to share the group; the text explains how to upgrade'],
+    REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
     MIGRATING: [
       'no',
       'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
@@ -86,7 +86,7 @@ export const LINES = {
     NOTSAFE: ['no', 'the promotion [could lose a write](../durability.md#force-a-promotion)'],
     MASTERDOWN: [
       'no',
-      'proxy: no master took the command within `--max-wait`, or the waiting commands exceed a limit of bytes',
+      'proxy: no master accepted the command within `--max-wait`, or the waiting commands exceed a byte limit',
     ],
     TRYAGAIN: [
       'no effect',
@@ -141,7 +141,7 @@ export const LINES = {
       'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
-    durable_survives_failure: '1 at a master: any one server may fail, and the others go on',
+    durable_survives_failure: '1 at a master: the group can tolerate the loss of any one server',
     consistency_outcome:
       'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',
     consistency_time_ms: 'the Unix time of its end',
@@ -160,18 +160,18 @@ export const LINES = {
     durable_history_offset: 'the offset of its data in that term',
     durable_is_member: '1: this server is a member, and has all that it has acknowledged',
     durable_is_voter: "1: the group counts this server's vote, also while it is recovering",
-    durable_is_joining: '1: a change of members that adds this server is not complete',
+    durable_is_joining: '1: a membership change that adds this server is not complete',
     durable_recovering: '1: it may lack writes that it has acknowledged',
-    durable_counts: '1: it has caught up, and its acknowledgements count',
+    durable_counts: '1: it is in sync',
     'durable_list durable_voters':
       'at a master of `vedette serve`: the agreed list of members, and those with a vote, as committed',
-    'durable_witnesses durable_copies': 'the voters without data, and the servers whose copies count',
-    durable_members: 'the servers that vote, with absent ones',
+    'durable_witnesses durable_copies': 'the voters without data, and the in-sync servers',
+    durable_members: 'the servers that vote, including absent ones',
     durable_replicas: 'the addresses of the replicas among them',
     durable_replicas_waiting: 'at a master that does not lead: the addresses of the replicas that ask for it',
-    durable_members_connected: 'the replicas that count and respond',
+    durable_members_connected: 'the in-sync replicas that respond',
     durable_replicas_needed:
-      'the replicas that must have a write now; 0 if a witness lets the master go on alone',
+      'the replicas that must have a write now; 0 if a witness lets the master continue alone',
     durable_members_changing: '1: a server is joining or leaving',
     durable_answers_needed: 'the servers that must answer in an election',
     durable_replicas_without_mode: 'replicas that are not in durable mode',
@@ -184,9 +184,9 @@ export const LINES = {
     durable_priority: '`replica-priority` as it is set, also at a master',
     durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',
     durable_wait:
-      'why the server neither takes writes nor follows: `election`, too few `votes`, missing `copies`, too few `masters` of a cluster or `replicas`, its own `disk` or `priority`, or `no-vote`',
+      'why the server neither accepts writes nor follows: `election`, too few `votes`, missing `copies`, too few `masters` of a cluster or `replicas`, its own `disk` or `priority`, or `no-vote`',
     durable_wait_voters: 'the voters that it waits for, each `silent`, `replaced`, `outdated` or `returning`',
-    durable_wait_needs_voters: '1: only `ACCEPT-LOSS` could go on without them',
+    durable_wait_needs_voters: '1: only `ACCEPT-LOSS` could continue without them',
     durable_refusal: 'why the last promotion was refused',
     durable_old_releases: 'servers that were refused because they are too old to share the group',
     durable_recorded_acknowledgements:
@@ -201,13 +201,13 @@ export const LINES = {
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     sentinel_duplicates: 'at a sentinel: the addresses of others that use its id; absent without any',
     'master_link_problem master_link_problem_reason':
-      '`snapshot-refused` or `command-failed`, and the place and error',
+      '`snapshot-refused` or `command-failed`, and the position and error',
     'master_sync_keys_perc master_sync_eta_seconds':
-      'during a full synchronisation: the share of the keys that has arrived, and an estimate of the time that is left, or -1',
+      'during a full resynchronization: the share of the keys that has arrived, and the estimated time remaining, or -1',
     'aof_next_rewrite_size aof_disk_free_bytes':
-      'the size at which the AOF is rewritten at the latest, or 0; the room on its disk',
+      'the size at which the AOF is rewritten at the latest, or 0; the free space on its disk',
     replica_dataset:
-      '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no whole dataset](persistence.md#a-replica-cannot-follow-its-master)',
+      '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no complete dataset](persistence.md#a-replica-cannot-follow-its-master)',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',
     'sessions sessions_connected sessions_memory':
       '`INFO sessions`: all sessions, those with a connection, and their bytes',

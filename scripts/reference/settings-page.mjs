@@ -72,11 +72,11 @@ ${table(['sentinels', 'meaning'], Object.entries(LINES.sentinelSettings))}
 
 ### Directives in a group
 
-Under \`vedette serve\` each directive, also one of Redis, has one of three owners:
+Under \`vedette serve\` each directive, including Redis's, has one of three owners:
 
 | owner | \`CONFIG SET\` | directives |
 |---|---|---|
-| the group | [changes it at all members](member.md#users-and-settings), for good, unless the value is [harmful](member.md#harmful-values) | all that this section does not name |
+| the group | [changes it at all members](member.md#users-and-settings), persistently, unless the value is [harmful](member.md#harmful-values) | all that this section does not name |
 | one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
 | the members | refuses another value | those of the next table |
 
