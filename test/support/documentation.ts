@@ -24,13 +24,16 @@ export interface Heading {
   readonly level: number;
   /** The anchor that GitHub makes of the heading. A repeated heading gets a number. */
   readonly anchor: string;
+  /** The anchor of its former title, which `<a id="..."></a>` above the heading keeps for existing links. */
+  readonly formerAnchor: string | undefined;
   readonly offset: number;
 }
 
-export function headingsIn(text: string): Heading[] {
+function headingsIn(text: string): Heading[] {
   const prose = text.replaceAll(/^ *```.*?^ *```$/gms, (block) => ' '.repeat(block.length));
   const counts = new Map<string, number>();
-  return [...prose.matchAll(/^(#+) +(.*)$/gm)].map(({ 1: marks, 2: title, index }) => {
+  const headings = prose.matchAll(/^(?:<a id="([\w-]+)"><\/a>\n\n)?(#+) +(.*)$/gm);
+  return [...headings].map(({ 1: formerAnchor, 2: marks, 3: title, index }) => {
     const name = title
       .replaceAll(/\]\([^)]*\)/g, '')
       .toLowerCase()
@@ -38,8 +41,13 @@ export function headingsIn(text: string): Heading[] {
       .replaceAll(' ', '-');
     const earlier = counts.get(name) ?? 0;
     counts.set(name, earlier + 1);
-    return { level: marks.length, anchor: earlier === 0 ? name : `${name}-${earlier}`, offset: index };
+    const anchor = earlier === 0 ? name : `${name}-${earlier}`;
+    return { level: marks.length, anchor, formerAnchor, offset: index };
   });
+}
+
+export function headingAt(text: string, wanted: string): Heading | undefined {
+  return headingsIn(text).find(({ anchor, formerAnchor }) => wanted === anchor || wanted === formerAnchor);
 }
 
 /** The text of a page, or of one section with its subsections: `docs/reference/programs.md#vedette-cli`. All functions here take both. */
@@ -47,10 +55,9 @@ export function textOf(page: string): string {
   const [file, wanted] = page.split('#') as [string, string?];
   const text = readFileSync(resolve(ROOT, file), 'utf8');
   if (wanted === undefined) return text;
-  const headings = headingsIn(text);
-  const first = headings.find(({ anchor }) => anchor === wanted);
+  const first = headingAt(text, wanted);
   if (first === undefined) throw new Error(`${file} has no section ${wanted}`);
-  const next = headings.find(({ level, offset }) => offset > first.offset && level <= first.level);
+  const next = headingsIn(text).find(({ level, offset }) => offset > first.offset && level <= first.level);
   return text.slice(first.offset, next?.offset);
 }
 

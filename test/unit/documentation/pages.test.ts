@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { codeBlocks, headingsIn, ROOT, textOf } from '../../support/documentation.js';
+import { codeBlocks, headingAt, ROOT, textOf } from '../../support/documentation.js';
 
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(ROOT, folder))
@@ -49,7 +49,7 @@ function brokenLinks(page: string, text: string): string[] {
     if (!existsSync(join(ROOT, target))) return true;
     return (
       anchor !== undefined &&
-      !headingsIn(file === '' ? text : textOf(target)).some((heading) => heading.anchor === anchor)
+      headingAt(file === '' ? text : textOf(target), anchor) === undefined
     );
   });
 }
