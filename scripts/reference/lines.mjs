@@ -74,7 +74,10 @@ export const LINES = {
       'unknown',
       'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](proxy.md#each-command-once)',
     ],
-    OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the data directory of another group'],
+    OTHERGROUP: [
+      'no',
+      'between members of `vedette serve`: the sender has the data directory of another group',
+    ],
     OLDRELEASE: ['no', 'a member is too old to share the group; the text explains how to upgrade'],
     REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
     MIGRATING: [

@@ -47,7 +47,7 @@ export class NewestConfiguration {
     if (configEpoch < newest.configEpoch) return `${claim}, which is older than ${newest.configEpoch}`;
     const isLeftOver =
       abandoned?.ids.has(id) === true && !this.group.has(id) && configEpoch <= abandoned.epoch;
-    return isLeftOver ? `${claim}, from before the other sentinels were set up anew` : null;
+    return isLeftOver ? `${claim}, from before the other sentinels were recreated` : null;
   }
 
   /** Takes an answer without an objection. Returns whether its epoch is greater than all before. */

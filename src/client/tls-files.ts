@@ -51,12 +51,12 @@ const OPTIONS: Readonly<Record<Exclude<TlsSettingsPart, 'private key'>, string>>
 const NO_LOG: ChangeLog = { notice: () => undefined, warning: () => undefined };
 
 const ADVICE: TlsAdvice = {
-  'unknown authority': "Give the authority's certificate with --cacert",
-  'other name': 'Give a name that it has with --sni, or its authority with --cacert',
+  'unknown authority': 'Pass the CA certificate with --cacert',
+  'other name': 'Pass one of its names with --sni, or its CA with --cacert',
   expired: 'Renew it at the server',
   'no certificate': 'Give one with --cert',
   refused: 'Check --cert',
-  'plain peer': 'Leave out --tls, or use the port on which the server speaks TLS',
+  'plain peer': 'Omit --tls, or use the port on which the server speaks TLS',
 };
 
 /**

@@ -91,13 +91,13 @@ export function serverSettingsOf(options: ListenTlsOptions): TlsServerSettings {
 }
 
 const ADVICE: TlsAdvice = {
-  'unknown authority': "Give the authority's certificate in the option tls.ca",
+  'unknown authority': 'Pass the CA certificate in the option tls.ca',
   'other name':
     'Give a name that it has in the option tls.servername, or accept any name with tls.verifyName: false',
   expired: 'Renew it at the server',
   'no certificate': 'Give one in the options tls.cert and tls.key',
   refused: 'Check the options tls.cert and tls.key',
-  'plain peer': 'Leave out the option tls, or use the port on which the server speaks TLS',
+  'plain peer': 'Omit the option tls, or use the port on which the server speaks TLS',
 };
 
 /** The platform whose connections are TLS connections with these options; the same platform without them. */

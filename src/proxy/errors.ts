@@ -1,6 +1,6 @@
 /**
  * - `CANNOT_LISTEN`: a port cannot be opened.
- * - `REFUSED`: the members have another password, or the option `cluster` does not fit them.
+ * - `REFUSED`: the members have a different password, or the option `cluster` does not fit them.
  * - `STOPPED`: the proxy was stopped during its start.
  */
 export type ProxyErrorCode = 'CANNOT_LISTEN' | 'REFUSED' | 'STOPPED';

@@ -16,11 +16,11 @@ export class FailureLog {
     const { unknownOutcomes, expiredCommands } = this.counters;
     if (unknownOutcomes > this.unknownOutcomes)
       this.log.warning(
-        `Commands in flight got UNCONFIRMED, because no master has told their outcome: ${unknownOutcomes - this.unknownOutcomes}`,
+        `Commands in flight got UNCONFIRMED, because no master reported their outcome: ${unknownOutcomes - this.unknownOutcomes}`,
       );
     if (expiredCommands > this.expiredCommands)
       this.log.warning(
-        `Waiting commands got MASTERDOWN, because they reached a limit of time or bytes: ${expiredCommands - this.expiredCommands}`,
+        `Waiting commands got MASTERDOWN, because they reached a time or size limit: ${expiredCommands - this.expiredCommands}`,
       );
     this.unknownOutcomes = unknownOutcomes;
     this.expiredCommands = expiredCommands;

@@ -88,7 +88,7 @@ describe('the source of a password', () => {
     ['\ufeffone\r\n \r\n\t\n\u00a0\n\u200b\n\ufefftwo', ['one', 'two'], []],
     ['\n#one\n', ['#one'], []],
     ['one\n\n# until May\n', ['one', '# until May'], ['line 3 looks like a comment']],
-    ['one \n', ['one '], ['line 1 begins or ends with a blank']],
+    ['one \n', ['one '], ['line 1 begins or ends with whitespace']],
   ])('the file %j has the passwords %j', (text, passwords, warnings) => {
     const lines: string[] = [];
     const file = readPasswordFile(machineWith({}).disk, fileWith('edited', text), {

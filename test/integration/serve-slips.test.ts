@@ -36,7 +36,10 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
       encoding: 'utf8',
       timeout: PATIENTLY.timeout,
     });
-    expect([plain.status, plain.stdout]).toEqual([1, expect.stringContaining('folder of a running member')]);
+    expect([plain.status, plain.stdout]).toEqual([
+      1,
+      expect.stringContaining('data directory of a running member'),
+    ]);
     await members.stop(1, 'SIGKILL');
     members.start(1, [1]);
     await members.untilReady(1);

@@ -2,9 +2,9 @@
 
 /**
  * - `PORT_IN_USE`: a port that the topology needs is in use. Nothing was started.
- * - `NOT_STARTED`: a program could not be started, or ended at once. The message has its output.
+ * - `NOT_STARTED`: a process could not be started, or exited immediately. The message has its output.
  * - `NOT_READY`: the instances run, but did not form a working topology in time. The message says what is missing.
- * - `WRONG_STATE`: an instance cannot be paused, resumed or restarted in its present state.
+ * - `WRONG_STATE`: an instance cannot be paused, resumed or restarted in its current state.
  * - `UNKNOWN_MEMBER`: the topology has no instance of that name.
  * - `NOT_SUPPORTED`: this system does not support the operation.
  * - `BAD_RESULTS`: a file does not contain results of a comparison, or has another version.

@@ -44,7 +44,7 @@ export function readPasswordFile(
     if (lines.length > 1 && COMMENT.test(password))
       log.warning(`${place} looks like a comment, but each line of this file is a password.`);
     else if (password !== password.trim())
-      log.warning(`${place} begins or ends with a blank, which is part of the password.`);
+      log.warning(`${place} begins or ends with whitespace, which is part of the password.`);
   }
   return {
     passwords: lines.map(({ password }) => password),

@@ -9,25 +9,25 @@ Connection:
   -p <port>            port (6379)
   -s <path>            Unix socket, instead of host and port
   -u <uri>             redis://user:password@host:port/database; rediss:// for TLS
-  -t <seconds>         limit for connecting and for waiting for a reply, such as 2 or 0.5 (0: none)
+  -t <seconds>         connect and reply timeout, such as 2 or 0.5 (0: none)
   -n <database>        database number
-  -a, --pass, --password <secret>  password; better in VEDETTE_PASSWORD or REDISCLI_AUTH, or in --password-file <file>
-                       or the file of VEDETTE_PASSWORD_FILE
-  --user <name>        user of that password
+  -a, --pass, --password <secret>  password; prefer VEDETTE_PASSWORD, REDISCLI_AUTH, --password-file <file>
+                       or VEDETTE_PASSWORD_FILE
+  --user <name>        ACL user
   --sentinel-user <name>, --sentinel-password <secret>, --sentinel-password-file <file>  a second login, tried if the
-                       first is absent or refused; the password is better in VEDETTE_SENTINEL_PASSWORD
+                       first is absent or refused; prefer VEDETTE_SENTINEL_PASSWORD
   --askpass            ask for the password
   --no-auth-warning    no warning about a password on the command line
   -2, -3               protocol version (2)
-  -c                   follow the redirections of a cluster
+  -c                   follow cluster redirections
 
-TLS, with files in PEM form:
-  --tls                connect with TLS; the other options change nothing without it
-  --cacert <file>      certificates of the authorities to trust (those of the system); --cacertdir <dir>: all files there
+TLS, with files in PEM format:
+  --tls                connect with TLS; the other options have no effect without it
+  --cacert <file>      CA certificates to trust (the system's); --cacertdir <dir>: a directory of them
                        VEDETTE_CLIENT_CACERT stands for --tls --cacert <file>
   --cert <file>, --key <file>  certificate and private key of this client
-  --sni <name>         name that the server is told
-  --insecure           accept every certificate
+  --sni <name>         server name to send (SNI)
+  --insecure           do not verify the server's certificate
   --tls-ciphers <list>, --tls-ciphersuites <list>  ciphers up to TLS 1.2, and of TLS 1.3
 
 Clusters:
@@ -35,7 +35,7 @@ Clusters:
                        import, backup; see --cluster help
 
 Commands:
-  -r <count>           send the command this many times; negative: without end
+  -r <count>           send the command this many times; negative: forever
   -i <seconds>         wait this long between repetitions
   -x                   standard input is the last argument
   -X <tag>             standard input replaces the argument <tag>
@@ -48,7 +48,7 @@ Modes, instead of a command:
   --stat               a line of statistics every second (-i)
   --latency            measure PING; --latency-history: a new line every 15 seconds (-i); --latency-dist: in colours
                        (--mono: greys)
-  --intrinsic-latency <seconds>  measure the delays that this machine causes
+  --intrinsic-latency <seconds>  measure this machine's intrinsic latency
   --lru-test <keys>    simulate a cache where 20 percent of the keys get 80 percent of the requests
   --pipe               send RESP from standard input; --pipe-timeout <seconds> (30; 0: no timeout)
   --rdb <file>         save a snapshot (-: to standard output); --functions-rdb <file>: of the functions only

@@ -94,7 +94,10 @@ function help(client: Client): void {
   writeHelp(client, 'latency', [
     ['DOCTOR', 'Put what was observed in words.'],
     ['GRAPH <event>', 'Draw the samples of an event.'],
-    ['HISTOGRAM [<command> ...]', 'Show how long commands took, as counts up to powers of two microseconds.'],
+    [
+      'HISTOGRAM [<command> ...]',
+      'Show command latency histograms, with power-of-two buckets in microseconds.',
+    ],
     ['HISTORY <event>', 'Show the samples of an event.'],
     ['LATEST', 'Show the latest sample of every event.'],
     ['RESET [<event> ...]', 'Forget events, or all of them.'],

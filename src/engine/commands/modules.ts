@@ -17,7 +17,7 @@ function list({ reply }: Client): void {
 }
 
 function load({ reply, server }: Client, request: Request): void {
-  server.log.warning(`Module ${request.text(2)} was not loaded: this server takes no modules.`);
+  server.log.warning(`Module ${request.text(2)} was not loaded: this server does not support modules.`);
   reply.error('ERR Error loading the extension. Please check the server logs.');
 }
 
@@ -40,7 +40,7 @@ function guarded(handler: CommandHandler): CommandHandler {
 function help(client: Client): void {
   writeHelp(client, 'module', [
     ['LIST', 'List the loaded modules: none.'],
-    ['LOAD <path> [<arg> ...]', 'Fail: this server takes no modules.'],
+    ['LOAD <path> [<arg> ...]', 'Fail: this server does not support modules.'],
     ['LOADEX <path> [CONFIG <name> <value>]... [ARGS ...]', 'Fail, likewise.'],
     ['UNLOAD <name>', 'Fail: there is none of that name.'],
   ]);

@@ -98,7 +98,7 @@ function pubsubHelp(client: Client): void {
   writeHelp(client, 'pubsub', [
     ['CHANNELS [<pattern>]', 'List the channels that have subscribers.'],
     ['NUMPAT', 'Count the patterns that are subscribed to.'],
-    ['NUMSUB [<channel> ...]', 'Count the subscribers of channels, those by pattern left out.'],
+    ['NUMSUB [<channel> ...]', 'Count the subscribers of channels, excluding pattern subscribers.'],
     ['SHARDCHANNELS [<pattern>]', 'List the shard channels that have subscribers.'],
     ['SHARDNUMSUB [<shardchannel> ...]', 'Count the subscribers of shard channels.'],
   ]);

@@ -91,7 +91,7 @@ export const shutdownCommand: CommandSpec = {
   name: 'shutdown',
   syntax:
     '[save-selector<NOSAVE|SAVE>] [NOW^7.0.0] [FORCE^7.0.0] [ABORT^7.0.0] [SAFE^9.0.0] [FAILOVER^9.0.0]',
-  summary: 'Saves the dataset and ends the server.',
+  summary: 'Saves the dataset and stops the server.',
   since: '1.0.0',
   changes: ['7.0.0 the options `NOW`, `FORCE` and `ABORT`', '9.0.0 the options `SAFE` and `FAILOVER`'],
   group: 'server',

@@ -134,7 +134,7 @@ export const transactionCommands: readonly CommandSpec[] = [
   },
   {
     name: 'discard',
-    summary: 'Throws the queued commands of a transaction away.',
+    summary: 'Discards the queued commands of a transaction.',
     since: '2.0.0',
     group: 'transactions',
     complexity: 'O(N) in the queued commands',

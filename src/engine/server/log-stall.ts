@@ -56,9 +56,7 @@ export class LogStall {
     this.lookedAtMs = nowMs;
     if (this.isStalled || this.waitedMs < STALL_MS) return;
     this.isStalled = true;
-    this.log.warning(
-      'An fsync of the append-only log does not end. Until it does, this server counts as failed.',
-    );
+    this.log.warning('An fsync of the AOF is hanging. Until it completes, this server counts as failed.');
     for (const listener of this.listeners) listener();
   }
 
@@ -73,7 +71,7 @@ export class LogStall {
     this.lookedAtMs = null;
     if (!this.isStalled) return;
     this.isStalled = false;
-    this.log.notice('The fsync of the append-only log has ended.');
+    this.log.notice('The fsync of the AOF has completed.');
     for (const run of this.postponed.splice(0)) run();
     for (const listener of this.listeners) listener();
   }

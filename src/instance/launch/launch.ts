@@ -157,7 +157,7 @@ class Launch {
     const isByHand = this.request.mode === 'server' && memberDirectoryOf(this.config, disk) === null;
     if (!isByHand || disk.statusSync(path) === null || this.host.lockFolder?.(path) !== 'taken') return true;
     this.fail(
-      `${disk.absolutePath('.')} is the folder of a running member of vedette serve. Stop it, or give another dir.`,
+      `${disk.absolutePath('.')} is the data directory of a running member of vedette serve. Stop it, or give another dir.`,
     );
     return false;
   }

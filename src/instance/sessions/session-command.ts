@@ -56,7 +56,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: share,
     },
     {
-      ...declare('join', 'Makes this connection a further one of a shared link.', 4, LINK_FLAGS),
+      ...declare('join', 'Adds this connection to a shared link.', 4, LINK_FLAGS),
       handler: join,
     },
     {
@@ -77,11 +77,11 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: fence,
     },
     {
-      ...declare('listen', "Asks for the places of this connection's messages.", -2, LINK_FLAGS),
+      ...declare('listen', "Asks for the positions of this connection's messages.", -2, LINK_FLAGS),
       handler: listen,
     },
     subcommand('checkpoint', 'Puts a notice behind the messages of another connection.', 5, [], checkpoint),
-    subcommand('replay', 'Sends the messages after a place again.', 4, ['may_replicate'], (client, request) =>
+    subcommand('replay', 'Replays the messages after a position.', 4, ['may_replicate'], (client, request) =>
       replay(sessions, client, request),
     ),
     {

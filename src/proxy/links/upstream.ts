@@ -371,7 +371,7 @@ export class Upstream implements LegOwner, SetupOwner {
   private onInquired(server: WatchedServer, purpose: string | null): void {
     const { context, route, lane } = this.conversation;
     if (purpose !== null && lane?.outlasts(purpose) !== true)
-      return this.abandon(`${server.name} has ended its connection: ${purpose}`);
+      return this.abandon(`${server.name} closed its connection: ${purpose}`);
     const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.patience.retryDelayMs;
     if (delayMs === 0 && !this.needsLink) return this.enter(UNLINKED);
     const wake = (): void => {

@@ -87,7 +87,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
     if (refusal !== null) {
       this.isUnknown = UNKNOWN.test(refusal);
       this.context.log.verbose(
-        `${this.server.name} refuses a further connection for large values: ${refusal}`,
+        `${this.server.name} refuses an additional connection for large values: ${refusal}`,
       );
       return this.close();
     }

@@ -151,7 +151,7 @@ export class GroupHandOver implements HandOverWay {
     for (const session of replicas.list) {
       if (!session.isOnline || session.port === 0) continue;
       const isOutsider = isDurable() && session.memberId === null;
-      successors.ask(session, addressOf(session), isOutsider ? 'is no member of the durable group' : null);
+      successors.ask(session, addressOf(session), isOutsider ? 'is not a member of the durable group' : null);
     }
   }
 
@@ -196,7 +196,7 @@ export class GroupHandOver implements HandOverWay {
     if (!sentinels.isSettled(waitedMs)) return;
     if (sentinels.needOrder) {
       if (!sentinels.takeOrder)
-        return this.end('its sentinels would not notice a hand-over, and take no order');
+        return this.end('its sentinels would not notice a switchover, and do not accept SENTINEL FAILOVER');
       // The sentinel may choose any replica, by offsets that are seconds old.
       if (this.laggingReplicas().size === 0) this.order(attempt);
       return;
@@ -209,7 +209,7 @@ export class GroupHandOver implements HandOverWay {
 
   private order(attempt: Attempt): void {
     const { server, stepDown } = this.parts;
-    server.log.notice('Ordering a sentinel to fail over.');
+    server.log.notice('Asking a sentinel to fail over.');
     attempt.stage = { name: 'ordered' };
     // This pause outlasts an aborted shutdown, because the order cannot be taken back.
     server.pause.begin('failover', Infinity, true);

@@ -33,7 +33,7 @@ export function shutdownHandOver(server: Server, facts: HandOverFacts): Shutdown
     (facts.isPossible() || facts.way().isUnderWay);
   const beginIfDue = (options: ShutdownOptions): void => {
     if (!isDue(options)) return;
-    log.notice('Handing over to a replica before the shutdown.');
+    log.notice('Switching over to a replica before the shutdown.');
     hasBegun = true;
     if (facts.way().isUnderWay) return;
     facts.way().begin((problem) => {

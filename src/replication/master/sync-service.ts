@@ -135,7 +135,7 @@ export class SyncService {
       !options.isFollower
     ) {
       server.log.warning(
-        `Replica ${session.name} is not in durable mode, so it does not count as a copy of acknowledged writes.`,
+        `Replica ${session.name} is not in durable mode, so it does not count toward the write quorum.`,
       );
     }
     replicas.add(session);

@@ -108,8 +108,8 @@ export class DiskLoad implements SnapshotLoad {
     for (const database of server.keyspace.databases) database.flush();
     if (server.persistenceStatus.isDatasetLost) {
       server.log.warning(
-        'This replica has lost its dataset, because the load did not end. Its files are unchanged. It does not offer ' +
-          'itself for promotion until it has synchronised.',
+        'This replica has lost its dataset, because the load did not finish. Its files are unchanged. ' +
+          'It does not offer itself for promotion until it has synchronised.',
       );
     }
   }

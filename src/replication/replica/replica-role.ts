@@ -286,9 +286,10 @@ export class ReplicaRole implements LinkOwner {
     const { server, history, onPartlyApplied } = this.context;
     const reason = `the command '${commandName}' after offset ${history.offset} has failed: ${text}`;
     server.log.warning(
-      `Replication has stopped, because ${reason}. This replica keeps its data` +
-        `${isPartial ? ', with a part of that transaction or script' : ''}. To go on, repeat REPLICAOF or ` +
-        `CLUSTER REPLICATE for a full resynchronisation${commandName === 'select' ? '' : ', or set propagation-error-behavior to ignore'}.`,
+      `Replication has stopped, because ${reason}. This replica keeps its ` +
+        `data${isPartial ? ', with a part of that transaction or script' : ''}. To resume, repeat ` +
+        'REPLICAOF or CLUSTER REPLICATE for a full ' +
+        `resynchronisation${commandName === 'select' ? '' : ', or set propagation-error-behavior to ignore'}.`,
     );
     this.link.stop(reason);
     if (isPartial) onPartlyApplied();

@@ -70,7 +70,7 @@ export class Rewind {
   /** The master may be gone, and the group may need the log after all. */
   onAttemptFailed(): void {
     if (this.stage !== 'unloaded') return;
-    this.context.server.log.notice('The snapshot of the master has not come. Loading the log.');
+    this.context.server.log.notice("The master's snapshot did not arrive. Loading the AOF.");
     this.empty();
     this.load(null);
   }
@@ -149,7 +149,8 @@ export class Rewind {
   private take(offer: HistoryOffer, way: WayBack): void {
     this.last = { term: offer.storedTerm, mustWait: way.kind === 'wait' };
     if (way.kind === 'cut') return this.cut(way);
-    if ('reason' in way) this.context.server.log.notice(`This server needs a full copy: ${way.reason}.`);
+    if ('reason' in way)
+      this.context.server.log.notice(`This server needs a full resynchronization: ${way.reason}.`);
     this.end();
   }
 
@@ -159,7 +160,7 @@ export class Rewind {
     const { point, tail, changesData } = cut;
     const resume = (problem: string | null): void => {
       server.beginTurn();
-      if (problem !== null) server.log.warning(`The log cannot be cut: ${problem}`);
+      if (problem !== null) server.log.warning(`The AOF cannot be truncated: ${problem}`);
       // The log that opens next takes this offset as written.
       server.replicationOffset = 0;
       if (changesData) return this.load(point.position, problem === null);
@@ -194,7 +195,7 @@ export class Rewind {
     const { aof } = persistence;
     this.stage = 'loading';
     aof.loadAtStart((problem, position) => {
-      if (problem !== null) server.log.warning(`The log cannot be used again: ${problem}`);
+      if (problem !== null) server.log.warning(`The AOF cannot be reused: ${problem}`);
       if (problem !== null && position === null) {
         this.empty();
         return this.end();

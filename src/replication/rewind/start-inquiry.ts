@@ -133,7 +133,7 @@ export class StartInquiry {
       }
       // An unloaded copy is recovering. That delays no election if the copy does not count.
       const isUseless = way.kind === 'unshared' && offer.fields.isAway && server.role === 'replica';
-      if (isUseless) server.log.notice(`The log is not loaded, because ${way.reason}.`);
+      if (isUseless) server.log.notice(`The AOF is not loaded, because ${way.reason}.`);
       this.finish(!isUseless);
     });
   }
@@ -141,7 +141,7 @@ export class StartInquiry {
   private cut(saved: PersistentState, offer: HistoryOffer, cut: Cut): void {
     const { log } = this.server;
     const end = (problem: string | null): void => {
-      if (problem !== null) log.warning(`The log cannot be cut: ${problem}`);
+      if (problem !== null) log.warning(`The AOF cannot be truncated: ${problem}`);
       this.finish();
     };
     log.notice(describeCut(cut));

@@ -42,9 +42,9 @@ export function findWayBack(
   const bar = (reason: string): void => done({ kind: 'barred', reason });
   search.run((problem) => {
     const { found: point, latest, hasLaterCommands: changesData, isComplete } = search;
-    if (problem !== null || latest === null) return bar(problem ?? 'the log names no position');
+    if (problem !== null || latest === null) return bar(problem ?? 'the AOF has no replication position');
     if (point === null)
-      return done({ kind: 'unshared', reason: 'the master can continue from no position of this log' });
+      return done({ kind: 'unshared', reason: 'the master cannot continue from any position of this AOF' });
     const { position } = point;
     if ((position === latest && !changesData) || !offer.supersedes(offer.placeOf(latest).term))
       return done({ kind: 'needless' });
@@ -54,7 +54,7 @@ export function findWayBack(
     const tail = new LogTail(server, directory, point);
     const finish = (copyProblem: string | null): void => {
       if (copyProblem !== null) bar(`its later writes cannot be kept aside in ${copyProblem}`);
-      else if (isTooEarly) bar('too few other copies have the writes after the last shared mark');
+      else if (isTooEarly) bar('too few other servers have the writes after the last shared mark');
       else done({ kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete });
     };
     // A full resynchronization would drop the same writes.
@@ -66,5 +66,5 @@ export function findWayBack(
 
 export function describeCut({ point, changesData }: Cut): string {
   const rest = changesData ? 'The writes after it are dropped.' : 'No data have changed since.';
-  return `Going back to offset ${point.position.offset}, the last one that this log shares with the master. ${rest}`;
+  return `Rewinding to offset ${point.position.offset}, the last one that this AOF shares with the master. ${rest}`;
 }

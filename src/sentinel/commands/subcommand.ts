@@ -41,9 +41,9 @@ const SUBCOMMANDS = {
   config: [
     'action<SET=set{parameter value}...|GET=parameter...>',
     -4,
-    'Shows or changes settings of the sentinel as a whole.',
+    'Shows or changes global sentinel settings.',
   ],
-  flushconfig: ['', 2, 'Writes the configuration file anew.'],
+  flushconfig: ['', 2, 'Rewrites the configuration file.'],
   'is-master-down-by-addr': [
     'ip port:integer current-epoch:integer runid',
     6,
@@ -64,7 +64,7 @@ const SUBCOMMANDS = {
   'simulate-failure': [
     '[mode<CRASH-AFTER-ELECTION|CRASH-AFTER-PROMOTION|HELP>...]',
     -3,
-    'Makes the process die at a moment of the next failover.',
+    'Makes the process crash at a step of the next failover.',
   ],
 } as const;
 

@@ -138,7 +138,7 @@ describe('the option tls', () => {
 
   test('a server that answers a handshake in plain text is understood', async () => {
     const address = await serve(null);
-    expect(await pingWith({ ca }, address)).toMatch(/does not speak TLS. Leave out the option tls/);
+    expect(await pingWith({ ca }, address)).toMatch(/does not speak TLS. Omit the option tls/);
   });
 
   test.each<[string, object, RegExp]>([
@@ -222,7 +222,7 @@ describe('the files of a command line', () => {
 
   test('a plain server that never answers a handshake, as Redis, is found out', async () => {
     const address = await serve(null, 'answers only plain text');
-    expect(await pingWith(files, address)).toMatch(/does not speak TLS. Leave out --tls/);
+    expect(await pingWith(files, address)).toMatch(/does not speak TLS. Omit --tls/);
   });
 
   test('a plain client is told that the server speaks TLS', async () => {

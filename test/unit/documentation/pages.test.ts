@@ -47,10 +47,7 @@ function brokenLinks(page: string, text: string): string[] {
     const [file = '', anchor] = link.split('#');
     const target = file === '' ? page : join(dirname(page), file);
     if (!existsSync(join(ROOT, target))) return true;
-    return (
-      anchor !== undefined &&
-      headingAt(file === '' ? text : textOf(target), anchor) === undefined
-    );
+    return anchor !== undefined && headingAt(file === '' ? text : textOf(target), anchor) === undefined;
   });
 }
 

@@ -43,7 +43,7 @@ test('the commands of many clients that outwait a lost master are logged once, b
 
   expect(new Set(replies)).toEqual(new Set(['number', 'UNCONFIRMED', 'MASTERDOWN']));
   expect(warning.mock.calls.map(([line]) => line).filter((line) => line.includes(' got '))).toEqual([
-    'Commands in flight got UNCONFIRMED, because no master has told their outcome: 3',
-    'Waiting commands got MASTERDOWN, because they reached a limit of time or bytes: 3',
+    'Commands in flight got UNCONFIRMED, because no master reported their outcome: 3',
+    'Waiting commands got MASTERDOWN, because they reached a time or size limit: 3',
   ]);
 });

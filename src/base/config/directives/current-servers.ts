@@ -80,7 +80,7 @@ const ofRedis = {
   'replica-full-sync-buffer-limit': bytes(0),
   'tls-expected-peer-name': onlyDefault(
     optionalText(none),
-    "this server does not check the names in its peers' certificates: remove it, and give the members an authority of their own",
+    "this server does not check the names in its peers' certificates: remove it, and give the members a dedicated CA",
   ),
   'vset-force-single-threaded-execution': yesNo(false, none),
 } satisfies DirectiveTable;

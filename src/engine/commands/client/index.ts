@@ -74,7 +74,7 @@ function help(client: Client): void {
     ['SETNAME <name>', 'Name this connection.'],
     [
       'TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN] [OPTOUT] [NOLOOP]',
-      'Be told of changes to keys that this connection has read.',
+      'Get notified of changes to keys that this connection has read.',
     ],
     ['TRACKINGINFO', 'Show the state of client-side caching of this connection.'],
     ['UNBLOCK <id> [TIMEOUT|ERROR]', 'End the wait of a connection.'],

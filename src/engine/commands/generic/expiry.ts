@@ -35,7 +35,7 @@ export const expiryCommands = [
   tells('pttl key@0', 2, '2.6.0', 'Tells the time to live in milliseconds.', show(MS_FROM_NOW), RELATIVE),
   tells('expiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix seconds.', show(UNIX_SECONDS)),
   tells('pexpiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix milliseconds.', show(UNIX_MS)),
-  sets('persist key@0', 2, '2.2.0', 'Makes a key live for ever.', persist),
+  sets('persist key@0', 2, '2.2.0', 'Removes the expiry time of a key.', persist),
 ];
 
 function expires(usage: string, since: string, when: string, form: ExpireForm): CommandSpec {

@@ -71,7 +71,7 @@ export const rangeCommands = [
     '2.2.0',
     'Lists the members with scores in a range, highest first.',
     listing('score', true),
-    { ...replaced('`REV` and `BYSCORE` arguments'), changes: ['2.1.6 ranges without their ends'] },
+    { ...replaced('`REV` and `BYSCORE` arguments'), changes: ['2.1.6 exclusive ranges'] },
   ),
   lists(
     `zrevrangebylex key@0 max min ${LIMIT}`,

@@ -20,7 +20,7 @@ export const pendingCommands = [
     `xnack key@0 group mode<SILENT|FAIL|FATAL> ${IDS_SYNTAX} [RETRYCOUNT=count:integer] [FORCE]`,
     -7,
     '8.8.0',
-    'Releases pending entries, so that other consumers can claim them at once.',
+    'Releases pending entries, so that other consumers can claim them immediately.',
     xnack,
   ),
   reads(
@@ -29,7 +29,7 @@ export const pendingCommands = [
     '5.0.0',
     'Lists entries that were delivered and not acknowledged.',
     xpending,
-    { ...VARIES, changes: ['6.2.0 the option `IDLE`, and ranges without their ends'] },
+    { ...VARIES, changes: ['6.2.0 the option `IDLE`, and exclusive ranges'] },
   ),
 ];
 

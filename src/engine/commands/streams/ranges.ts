@@ -11,7 +11,7 @@ import { boundAt } from './ids.js';
 import { writeEntries } from './replies.js';
 import { reads } from './traits.js';
 
-const OPEN_ENDS = { changes: ['6.2.0 ranges without their ends'] };
+const OPEN_ENDS = { changes: ['6.2.0 exclusive ranges'] };
 
 export const rangeCommands = [
   reads('xlen key@0', 2, '5.0.0', 'Counts the entries of a stream.', sizeOf(STREAM), {

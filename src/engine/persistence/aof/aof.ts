@@ -31,8 +31,8 @@ import { WatermarkRecorder } from './watermark-recorder.js';
 type State = 'off' | 'starting' | 'on';
 
 const EDITED =
-  'The append-only log was changed by another program. Its position in the replication stream is not used, so a full ' +
-  'synchronisation follows.';
+  'The AOF was changed by another program. Its position in the replication stream is not used, so a ' +
+  'full resynchronization follows.';
 
 export class Aof implements RewrittenLog {
   /** Called when more of the log is durable (WAITAOF waits for that). */

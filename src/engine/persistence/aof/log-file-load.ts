@@ -271,7 +271,7 @@ export class LogFileLoad {
     const { unmarked, parts } = this;
     const { count, start: wholeBytes, endsInTransaction: inTransaction, checksum } = unmarked;
     parts.server.log.notice(
-      `The last write to the log is incomplete. Its first ${count} commands are left out, because the master sends them again.`,
+      `The last write to the AOF is incomplete. Its first ${count} commands are skipped, because the master resends them.`,
     );
     unmarked.clear();
     parts.position.stayAtMark();

@@ -39,7 +39,7 @@ export function walkIncrements(
     return false;
   };
   readBlocks(server, paths[fileIndex], take, (problem) => {
-    if (isDamaged) return done(`${paths[fileIndex]} is damaged at byte ${reader.wholeBytes}`);
+    if (isDamaged) return done(`${paths[fileIndex]} is corrupt at byte ${reader.wholeBytes}`);
     if (problem !== null || isStopped) return done(problem);
     visitor.onFileEnd(reader.isInsideItem);
     walkIncrements(server, paths, visitor, done, fileIndex + 1);

@@ -14,7 +14,7 @@ export function describeWrongLength(unfinished: UnfinishedString | null): string
   if (unfinished === null) return null;
   const trueLength = trueLengthOf(unfinished);
   if (trueLength === null) return null;
-  return `The length $${unfinished.length} in this command is damaged. With $${trueLength} further writes follow.`;
+  return `The length $${unfinished.length} in this command is corrupt. With $${trueLength} further writes follow.`;
 }
 
 /** The length that differs in one digit and makes the rest of the file valid; null if there is none. */

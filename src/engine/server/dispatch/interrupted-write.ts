@@ -52,7 +52,7 @@ export function settleInterruptedWrite(
     );
   }
   log.warning(
-    `'${command.fullName}' may have changed data in part. Replicas and the log get a new copy of the dataset.`,
+    `'${command.fullName}' may have been applied partially. Replicas will fully resynchronize, and the AOF will be rewritten.`,
   );
   for (const listener of divergenceListeners) listener();
 }

@@ -13,7 +13,9 @@ test('MODULE LOAD and UNLOAD fail with a reason, and LIST is empty', () => {
     expect(local.call('module', form, '/some.so', 'arg')).toEqual(
       errorReply('ERR Error loading the extension. Please check the server logs.'),
     );
-    expect(server.logLines.at(-1)).toBe('Module /some.so was not loaded: this server takes no modules.');
+    expect(server.logLines.at(-1)).toBe(
+      'Module /some.so was not loaded: this server does not support modules.',
+    );
   }
   expect(local.call('module', 'unload', 'some')).toEqual(
     errorReply('ERR Error unloading module: no such module with that name'),

@@ -147,7 +147,7 @@ describe('vedette-check-aof', () => {
   it('vedette-check-aof names a damaged length, which looks like the end of the file', async () => {
     put('a.1.incr.aof', `*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$910\r\n${'x'.repeat(110)}\r\n`, set('a', '1'));
     expect(await run(runCheckAof, MANIFEST)).toBe(1);
-    expect(output).toContain('The length $910 in this command is damaged. With $110 further writes follow.');
+    expect(output).toContain('The length $910 in this command is corrupt. With $110 further writes follow.');
   });
 
   it('vedette-check-aof reports the offset of an error, and truncates the file only with --fix and a confirmation', async () => {

@@ -133,7 +133,7 @@ class Payload {
       decipher.setAuthTag(chunk.subarray(-TAG_BYTES));
       output.push(decipher.update(chunk.subarray(0, -TAG_BYTES)), decipher.final());
     } catch {
-      throw new CipherError(`chunk ${this.chunkCount} is changed or cut off`);
+      throw new CipherError(`chunk ${this.chunkCount} is modified or truncated`);
     }
   }
 }

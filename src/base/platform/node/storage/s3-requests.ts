@@ -246,7 +246,7 @@ function reasonOf(error: SdkError, status: number): string {
     return `${message}. S3 needs the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role`;
   if (code === 'ERR_INVALID_CHAR') return 'an AWS variable has an invalid character';
   return /CERT|SIGNATURE/.test(code)
-    ? `${message}. AWS_CA_BUNDLE can name the file of a private authority`
+    ? `${message}. For a private CA, set AWS_CA_BUNDLE to its certificate file`
     : message;
 }
 

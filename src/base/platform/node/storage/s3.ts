@@ -47,7 +47,7 @@ export class S3Storage implements Storage {
   ) {
     const [bucket, ...folders] = text.slice('s3://'.length).split('/');
     if (!/^\w[\w.-]*$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder)))
-      throw new StorageError('failed', 'A place in S3 is s3://BUCKET/PREFIX.');
+      throw new StorageError('failed', 'An S3 backup location is s3://BUCKET/PREFIX.');
     this.bucket = bucket;
     this.prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
     this.description = `s3://${bucket}/${this.prefix}`.slice(0, -1);

@@ -17,7 +17,7 @@ const HANDSHAKE_ERRORS: Readonly<Record<string, Explanation>> = {
     'no certificate',
     'the server requires a certificate, and this side sent none',
   ],
-  TLSV1_ALERT_UNKNOWN_CA: ['refused', `${REFUSED}: it does not know its authority`],
+  TLSV1_ALERT_UNKNOWN_CA: ['refused', `${REFUSED}: it does not trust its CA`],
   SSLV3_ALERT_CERTIFICATE_EXPIRED: ['refused', `${REFUSED}: it has expired`],
   SSLV3_ALERT_CERTIFICATE_UNKNOWN: ['refused', REFUSED],
   SSLV3_ALERT_BAD_CERTIFICATE: ['refused', REFUSED],
@@ -58,13 +58,13 @@ export function certificateError(code: string, certificate: PeerCertificate): Tl
     case 'CERT_HAS_EXPIRED':
       return Date.parse(certificate.valid_to) < Date.now()
         ? new TlsError('expired', `${name} expired on ${certificate.valid_to}`)
-        : new TlsError('expired', `an authority of ${name} has expired`);
+        : new TlsError('expired', `a CA certificate of ${name} has expired`);
     case 'CERT_NOT_YET_VALID':
       return new TlsError('not yet valid', `${name} is not valid before ${certificate.valid_from}`);
     case 'UNABLE_TO_GET_ISSUER_CERT':
       return new TlsError(
         'unknown authority',
-        `${name} leads to an intermediate authority, whose root is missing among the trusted authorities. Add the root's certificate`,
+        `${name} chains to an intermediate CA whose root is not among the trusted CAs. Add the root's certificate`,
       );
     case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
     case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
@@ -72,7 +72,7 @@ export function certificateError(code: string, certificate: PeerCertificate): Tl
     case 'SELF_SIGNED_CERT_IN_CHAIN':
       return new TlsError(
         'unknown authority',
-        `${name} was issued by ${issuerOf(certificate)}, which is not among the trusted authorities`,
+        `${name} was issued by ${issuerOf(certificate)}, which is not among the trusted CAs`,
       );
     default:
       return new TlsError('other', `${name} is not accepted: ${code}`);

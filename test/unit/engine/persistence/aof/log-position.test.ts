@@ -399,7 +399,7 @@ describe.each([
     changeFile('master', (text) => text.replace('$1000', length));
     const files = logFiles('master');
     expect([...files.values()].some((text) => text.includes('#REPL:'))).toBe(hasReplica);
-    expect(() => restart('master')).toThrow(`The length ${length} in this command is damaged. With $1000`);
+    expect(() => restart('master')).toThrow(`The length ${length} in this command is corrupt. With $1000`);
     expect(logFiles('master')).toEqual(files);
   });
 
