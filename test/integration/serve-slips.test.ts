@@ -48,7 +48,7 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
   test('invalid user lines are refused before anything starts, without their passwords', async () => {
     const members = await formed([]);
     const [main, included] = ['main.conf', 'users.conf'].map((name) => join(members.directory, name));
-    const valid = 'user app on >hidden ~* +@read +cluster|slots\n';
+    const valid = 'user app on >hidden ~* +@read +cluster|slots -member\n';
     writeFileSync(main, `${valid}user typo on >hidden +gte\ninclude ${included}\n`);
     writeFileSync(included, 'user other on #hidden\n');
     const flags = ['--members', members.nameOf(1), '--dir', members.folderOf(1), '--config', main];

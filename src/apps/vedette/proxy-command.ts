@@ -1,13 +1,14 @@
 /** `vedette proxy`: one address that always reaches the master of a Sentinel group, or the masters of a cluster. */
 import { Option, type Command } from 'commander';
 import { loginOptions, LoginSource, type LoginFlags, type Logins } from '../vedette-cli/logins.js';
-import type { HostAndPort } from '../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Password } from '../../client/credentials.js';
 import { createLogger, type LogFormat, type LogLevel } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../../proxy/settings.js';
+import { hasListener } from '../topologies/ports/ports.js';
 import { addAddressOptions } from './address-flags.js';
 import { addListenTlsOptions, listenTlsFor } from './listen-tls.js';
 import { addLoginOptions } from './login-flags.js';
@@ -131,6 +132,9 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
     ...settingsOf(flags, logins.watch(log), command),
     listenTls: listenTlsFor(platform, flags, log),
   };
+  for (const port of [flags.port, flags.replicaPort])
+    if (port !== undefined && (await hasListener(platform, flags.bind, port)))
+      command.error(`vedette: Cannot listen on ${formatAddress({ host: flags.bind, port })}: Address already in use`);
   const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags, log) : platform, settings, log);
   const site =
     flags.metricsPort === undefined

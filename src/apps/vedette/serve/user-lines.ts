@@ -1,5 +1,6 @@
 /** Validates the `user` lines of `--config`. ACL rules name commands, so this takes the server's executable and its command table. */
 import { textFromBytes } from '../../../base/resp/ascii.js';
+import { MEMBER_COMMAND } from '../../../instance/administration/protocol.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberSettings } from '../../../member/model/settings.js';
 import type { LocalMachine } from './local-machine.js';
@@ -20,6 +21,8 @@ export async function checkUserLines(
     const match = INVALID_USER.exec(textFromBytes(line));
     if (match === null) return;
     const [, file, lineNumber, rule, reason] = match;
+    // Only the server of a member has this command.
+    if (new RegExp(`^[+-]${MEMBER_COMMAND}$`, 'i').test(rule)) return;
     problems.push(
       `${file}, line ${lineNumber}: Error in user declaration '${rule.replace(PASSWORD_RULE, '$1***')}': ${reason}`,
     );
