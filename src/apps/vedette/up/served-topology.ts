@@ -6,12 +6,13 @@ import { addressOf, parseMemberName, requiredPorts, type MemberName } from '../.
 import { LabError } from '../../topologies/errors.js';
 import { Member } from '../../topologies/member.js';
 import { executablePath } from '../../topologies/programs.js';
-import { startTopologyProxy, type TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
 import { MemberAccess } from '../serve/member-access.js';
 import { COUNTER_KEY } from './running-counter.js';
 import { ShardServers } from './shard-servers.js';
+import { startServedProxy } from './served-proxy.js';
 
 const MEMBER_COUNT = 3;
 const SHOWN_LOG_LINES = 5;
@@ -95,7 +96,7 @@ export class ServedTopology extends Topology {
   }
 
   protected async bringUp(leftMs: () => number): Promise<void> {
-    const { platform, names, masterName } = this;
+    const { platform, names } = this;
     await Promise.all(this.members.map((member) => member.start(leftMs())));
     const access = new MemberAccess(platform, NO_LOGIN);
     for (const [index, member] of this.members.entries())
@@ -110,13 +111,7 @@ export class ServedTopology extends Topology {
     // A directory from an earlier run keeps its own number of shards.
     const layout = shardedLayoutOf((await access.ask(names[0])).group);
     this.shardServers ??= layout && new ShardServers(platform, this, layout);
-    const sentinels = names.map((name) => addressOf(name, 'sentinel'));
-    this.proxy ??= await startTopologyProxy(
-      platform,
-      this,
-      this.settings.shardCount === undefined ? { sentinels, name: masterName } : { cluster: this.members.map(({ address }) => address) },
-      this.settings.port - 1,
-    );
+    this.proxy ??= await startServedProxy(platform, names, this.settings.port - 1);
   }
 
   protected openRelays(): Promise<void> {
