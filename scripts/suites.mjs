@@ -66,7 +66,7 @@ export const PARTS = {
   },
   procedures: {
     tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
-    guards: ['src/apps/vedette/serve/'],
+    guards: ['src/apps/vedette/serve/', 'src/apps/vedette/reshard/'],
   },
   upgrades: {
     tests: ['upgrade/'],

@@ -161,8 +161,10 @@ export class Release {
       const pods = (await this.pods('member')).filter(
         ({ metadata }) => (metadata.labels['vedette/shard'] ?? '0') === '0',
       );
-      for (const master of pods) {
-        const info = await this.ask(master, 'INFO');
+      // With more than three members, only some run a server of the first shard.
+      const outcomes = await Promise.allSettled(pods.map((pod) => this.ask(pod, 'INFO')));
+      for (const [index, master] of pods.entries()) {
+        const info = outcomes[index].value ?? '';
         if (!info.includes('role:master')) continue;
         return {
           master,

@@ -7,8 +7,8 @@ import { pauseWriter } from './steady-writer.js';
 
 export const THREE = [1, 2, 3];
 
-export async function newMembers(): Promise<ServedMembers> {
-  const members = new ServedMembers(await freeMemberPort());
+export async function newMembers(shardCount = 1): Promise<ServedMembers> {
+  const members = new ServedMembers(await freeMemberPort(1, shardCount));
   onTestFinished(() => members.close(), 60_000);
   return members;
 }

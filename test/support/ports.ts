@@ -25,6 +25,8 @@ export function freeFirstPort(count: number, companionDistance: number): Promise
 }
 
 /** The first of consecutive ports for members of `vedette serve`. A member has further ports where other tests get theirs. */
-export function freeMemberPort(count = 1): Promise<number> {
-  return reserved.takeRow(count, 20_000, [1000, 2000, 3000]);
+export function freeMemberPort(count = 1, shardCount = 1): Promise<number> {
+  // The server of each further shard has the companion ports of the next block.
+  const blocks = Array.from({ length: shardCount - 1 }, (_, index) => 20 * (index + 1));
+  return reserved.takeRow(count, 20_000, [1000, 2000, 3000, ...blocks]);
 }

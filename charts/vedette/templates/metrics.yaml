@@ -2,7 +2,7 @@
 {{- $name := include "vedette.name" . }}
 {{- $labels := merge (include "vedette.labels" . | fromYaml) .Values.metrics.labels }}
 {{- $services := dict "clients" $name }}
-{{- if and .Values.backup.place (eq .Values.mode "group") }}
+{{- if and .Values.backup.place (ne .Values.mode "cluster") }}
 {{- $services = set $services "members" (printf "%s-members" $name) }}
 {{- end }}
 {{- if eq .Values.mode "cluster" }}

@@ -123,6 +123,7 @@ function useListed(
     VEDETTE_MEMBERS_FILE: file = '',
     VEDETTE_PORT: port,
     VEDETTE_CLUSTER: cluster = '',
+    VEDETTE_SHARDS: shards = '',
   } = processes.environment;
   const defaultPort = Number(port) || undefined;
   const addresses = givenAddresses(
@@ -130,7 +131,7 @@ function useListed(
   );
   const names = addresses.map(({ address }) => parseMemberName(address, defaultPort));
   if (named === 'member' || names.length === 0) command.args = names;
-  else if (file === '' && isNo(cluster))
+  else if (file === '' && shards === '' && isNo(cluster))
     command.setOptionValue(
       'sentinel',
       names.map((name) => addressOf(name, 'sentinel')),
@@ -138,7 +139,7 @@ function useListed(
   else
     command.setOptionValue(
       'cluster',
-      names.map((name) => addressOf(name, 'clients')),
+      names.map((name) => addressOf(name, shards === '' ? 'clients' : 'server')),
     );
   return addresses;
 }

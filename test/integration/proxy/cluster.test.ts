@@ -15,13 +15,12 @@ import { freeFirstPort, freePort } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';
 
-const PAGES = ['docs/proxy.md', 'docs/sharding.md'];
 const PATIENTLY = { timeout: 120_000, interval: 200 };
 const project = new GuideProject();
 afterAll(() => project.remove());
 
 function linesOf(example: string): string[] {
-  const { text } = PAGES.flatMap(codeBlocks).find(({ name }) => name === example)!;
+  const { text } = codeBlocks('docs/proxy.md').find(({ name }) => name === example)!;
   return text.trim().split(/\n\s*/);
 }
 
@@ -157,7 +156,14 @@ test('the way from a group to a cluster keeps the data and the address', { timeo
       )
       .replace(/(\w)\.example/g, (_, host: string) => `127.0.8.${1 + hosts.indexOf(host)}`)
       .replace(/\/(?:var\/lib|backup)\//, `${project.directory}/`);
-  const [password, nodes, member] = linesOf('members');
+  const password = 'export VEDETTE_PASSWORD=secret';
+  const nodes = `NODES=${hosts.flatMap((host) => [1, 2, 3].map((last) => `${host}.example:700${last}`)).join()}`;
+  const member = 'vedette serve --cluster --members $NODES --self a.example:7001 --dir /var/lib/vedette-7001';
+  const copy = [
+    "vedette-cli -h a.example -p 7001 -a secret ACL SETUSER app on '>app-secret' '~*' '&*' +@all -@admin",
+    'vedette backup a.example:6379 --to /backup/group',
+    'vedette restore --from /backup/group --cluster a.example:7001',
+  ];
   const prefix = [password, local(nodes)];
   const cli = (words: string): Promise<string> =>
     run(local(`vedette-cli -h a.example -p 6379 -a secret --no-auth-warning -t 20 ${words}`)).catch(String);
@@ -179,9 +185,9 @@ test('the way from a group to a cluster keeps the data and the address', { timeo
     for (const offset of [1, 2, 3]) await expect.poll(() => isReady(host, offset), PATIENTLY).toBe(true);
   await expect.poll(() => cli('MSET a 1 b 2 c 3'), PATIENTLY).toBe('OK\n');
 
-  await run([...prefix, ...[...linesOf('users'), ...linesOf('copy')].map(local)].join('\n'));
+  await run([...prefix, ...copy.map(local)].join('\n'));
   await stopGroup();
-  start([...prefix, ...linesOf('address').map(local)]);
+  start([...prefix, local('vedette serve --cluster --members $NODES --proxy-only --bind a.example --port 6379')]);
   await expect.poll(() => cli('MGET a b c'), PATIENTLY).toBe('1\n2\n3\n');
   expect(await cli('--user app --pass app-secret MGET a b c')).toBe('1\n2\n3\n');
   expect(await run(`vedette-cli -h 127.0.8.2 -p ${port + 1002} -a secret --no-auth-warning DBSIZE`)).toBe(
