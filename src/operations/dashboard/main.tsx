@@ -64,7 +64,7 @@ function Page() {
         {headlineOf(status, utcOffsetMs).join(' ')}
       </h1>
       <main>
-        <div>
+        <div class="members">
           {served === undefined ? (
             <Topology status={status} lab={lab} act={act} />
           ) : (
@@ -98,8 +98,7 @@ function Page() {
           ))}
           <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
         </aside>
-        <div>{lab !== null && <Load lab={lab} act={act} />}</div>
-      </main>
+        {lab !== null && <Load lab={lab} act={act} />}
       <LoadCards>
         <Card
           title="Commands per second"
@@ -108,6 +107,7 @@ function Page() {
           <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
         </Card>
       </LoadCards>
+      </main>
     </>
   );
 }
