@@ -11,7 +11,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { shardPorts } from '../../dist/member/model/member-list.js';
 import { openBullMq } from './commands/jobs.mjs';
-import { alternate, cpuNs, median, megabytesOf, printTable, readOptions, run, sum, until, using } from './support/harness.mjs';
+import {
+  alternate,
+  cpuNs,
+  median,
+  megabytesOf,
+  printTable,
+  readOptions,
+  run,
+  sum,
+  until,
+  using,
+} from './support/harness.mjs';
 import { NamespacedMembers } from './support/namespaced-members.mjs';
 
 const THREE = [1, 2, 3];
@@ -23,10 +34,21 @@ const COUNTERS = 16;
 /** These fill BullMQ's stream of events. */
 const WARM_UP_JOBS = 3000;
 const PARTS = { idle, requests, bullmq, loss };
-const options = readOptions({ shards: [0, 1, 2, 4], parts: Object.keys(PARTS), rounds: 5, requests: 50_000, jobs: 2000, 'idle-seconds': 30, port: 12_500 });
+const options = readOptions({
+  shards: [0, 1, 2, 4],
+  parts: Object.keys(PARTS),
+  rounds: 5,
+  requests: 50_000,
+  jobs: 2000,
+  'idle-seconds': 30,
+  port: 12_500,
+});
 
 function connect({ host, port }) {
-  return new Redis({ host, port, password: PASSWORD, retryStrategy: null, enableReadyCheck: false }).on('error', () => undefined);
+  return new Redis({ host, port, password: PASSWORD, retryStrategy: null, enableReadyCheck: false }).on(
+    'error',
+    () => undefined,
+  );
 }
 
 function ask(address, ...command) {
@@ -53,9 +75,17 @@ class Group {
   servers() {
     const shards = Array.from({ length: Math.max(1, this.shardCount) }, (_, index) => index + 1);
     const read = async (number, shard) => {
-      const address = { host: this.members.hostOf(number), port: shardPorts(this.members.nameOf(number), shard)[0] };
+      const address = {
+        host: this.members.hostOf(number),
+        port: shardPorts(this.members.nameOf(number), shard)[0],
+      };
       const info = await ask(address, 'INFO', 'server', 'replication');
-      return { ...address, number, pid: Number(/process_id:(\d+)/.exec(info)[1]), isMaster: info.includes('role:master') };
+      return {
+        ...address,
+        number,
+        pid: Number(/process_id:(\d+)/.exec(info)[1]),
+        isMaster: info.includes('role:master'),
+      };
     };
     return Promise.all(shards.flatMap((shard) => THREE.map((number) => read(number, shard))));
   }
@@ -72,23 +102,48 @@ async function idle({ members }) {
   await sleep(REST_MS);
   const seconds = options['idle-seconds'];
   const pids = THREE.flatMap((number) => members.pidsOf(number));
-  const [cpuUs] = await cpuUsOf([pids.map((pid) => ({ pid }))], seconds * THREE.length, () => sleep(1000 * seconds));
-  return [{ 'processes per machine': pids.length / THREE.length, 'CPU ms/s': cpuUs / 1000, 'MB (PSS)': megabytesOf(pids, 'Pss') / THREE.length }];
+  const [cpuUs] = await cpuUsOf([pids.map((pid) => ({ pid }))], seconds * THREE.length, () =>
+    sleep(1000 * seconds),
+  );
+  return [
+    {
+      'processes per machine': pids.length / THREE.length,
+      'CPU ms/s': cpuUs / 1000,
+      'MB (PSS)': megabytesOf(pids, 'Pss') / THREE.length,
+    },
+  ];
 }
 
 /** A request reaches one master and its two replicas, so the sums over the shards are the cost at those. */
 async function requests(group) {
   const servers = await group.servers();
   const [proxy, ...others] = THREE.map((number) => group.proxyOf(number));
-  const sets = [[proxy], servers.filter(({ isMaster }) => isMaster), servers.filter(({ isMaster }) => !isMaster), others];
+  const sets = [
+    [proxy],
+    servers.filter(({ isMaster }) => isMaster),
+    servers.filter(({ isMaster }) => !isMaster),
+    others,
+  ];
   const rows = [];
   for (const depth of [1, 16]) {
     for (const command of ['set', 'get']) {
       const load = ['-t', command, '-n', options.requests, '-c', 50, '-P', depth, '-d', 64, '-r', 100_000];
-      const send = () => run('redis-benchmark', '-h', proxy.host, '-p', proxy.port, '-a', PASSWORD, '--csv', ...load);
-      const rounds = (await alternate(options.rounds, [sets], () => cpuUsOf(sets, options.requests, send))).flat();
-      const [proxyUs, masterUs, replicasUs, othersUs] = sets.map((_, index) => median(rounds, (round) => round[index]));
-      rows.push({ command, pipeline: depth, 'proxy µs': proxyUs, 'master µs': masterUs, 'each replica µs': replicasUs / 2, 'each other member µs': othersUs / 2 });
+      const send = () =>
+        run('redis-benchmark', '-h', proxy.host, '-p', proxy.port, '-a', PASSWORD, '--csv', ...load);
+      const rounds = (
+        await alternate(options.rounds, [sets], () => cpuUsOf(sets, options.requests, send))
+      ).flat();
+      const [proxyUs, masterUs, replicasUs, othersUs] = sets.map((_, index) =>
+        median(rounds, (round) => round[index]),
+      );
+      rows.push({
+        command,
+        pipeline: depth,
+        'proxy µs': proxyUs,
+        'master µs': masterUs,
+        'each replica µs': replicasUs / 2,
+        'each other member µs': othersUs / 2,
+      });
     }
   }
   return rows;
@@ -98,10 +153,14 @@ async function bullmq(group) {
   const masters = (await group.servers()).filter(({ isMaster }) => isMaster);
   const master = await Promise.any(masters.map((each) => ask(each, 'EXISTS', '{jobs}').then(() => each)));
   const queues = await Promise.all(
-    [master, group.proxyOf(1)].map(({ host, port }, index) => openBullMq({ host, port, login: ['default', PASSWORD], prefix: `{jobs}${index}` })),
+    [master, group.proxyOf(1)].map(({ host, port }, index) =>
+      openBullMq({ host, port, login: ['default', PASSWORD], prefix: `{jobs}${index}` }),
+    ),
   );
   for (const queue of queues) await queue.run(WARM_UP_JOBS);
-  const rounds = await alternate(options.rounds, queues, async (queue) => sum(await cpuUsOf([[master]], options.jobs, () => queue.run(options.jobs))));
+  const rounds = await alternate(options.rounds, queues, async (queue) =>
+    sum(await cpuUsOf([[master]], options.jobs, () => queue.run(options.jobs))),
+  );
   await Promise.all(queues.map((queue) => queue.close()));
   return [
     {
@@ -142,7 +201,9 @@ async function loseMachine(group, hasAllMasters) {
     });
     await sleep(REST_MS / 3);
   }
-  const masters = (await group.servers()).filter(({ number, isMaster }) => number === lost && isMaster).length;
+  const masters = (await group.servers()).filter(
+    ({ number, isMaster }) => number === lost && isMaster,
+  ).length;
   const result = { masters, pauseMs: 0, wrong: 0 };
   const clients = Array.from({ length: COUNTERS }, () => connect(group.proxyOf(other)));
   const counts = await Promise.all(clients.map((client, index) => client.incr(`counter:${index}`)));

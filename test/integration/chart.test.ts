@@ -179,7 +179,12 @@ describe('the chart', () => {
     ['local', { nodeProxies: { enabled: true } }, 'proxy', 'shop-vedette'],
     ['local', { ...CLUSTER, nodeProxies: { enabled: true } }, 'proxy', 'shop-vedette'],
     ['proxy', CLUSTER, 'proxy', 'shop-vedette'],
-    ['members', { ...CLUSTER, metrics: { enabled: true, perServer: true } }, 'member', 'shop-vedette-servers'],
+    [
+      'members',
+      { ...CLUSTER, metrics: { enabled: true, perServer: true } },
+      'member',
+      'shop-vedette-servers',
+    ],
   ])('scrapes all pods of the Service NAME-%s with %j', (suffix, values, scope, job) => {
     const manifests = render({ metrics: { enabled: true }, ...values });
     const { labels } = ofKind(manifests, 'Service')
@@ -188,7 +193,9 @@ describe('the chart', () => {
     const monitors = ofKind(manifests, 'ServiceMonitor').filter(({ spec }) =>
       Object.entries(spec.selector!.matchLabels).every(([key, value]) => labels[key] === value),
     );
-    const relabelings: unknown = expect.arrayContaining([{ action: 'replace', targetLabel: 'job', replacement: job }]);
+    const relabelings: unknown = expect.arrayContaining([
+      { action: 'replace', targetLabel: 'job', replacement: job },
+    ]);
     expect(monitors).toMatchObject([{ spec: { endpoints: [{ params: { scope: [scope] }, relabelings }] } }]);
     expect(JSON.stringify(monitors)).not.toContain('vedette_shard');
   });
@@ -472,12 +479,17 @@ describe('the chart', () => {
   });
 
   test('reshards a sharded group by a job, and restarts no pod for it', () => {
-    const [two, four] = [2, 4].map((shards) => render({ ...EVERYTHING, ...SHARDED, shards }, 'shop', '--is-upgrade'));
+    const [two, four] = [2, 4].map((shards) =>
+      render({ ...EVERYTHING, ...SHARDED, shards }, 'shop', '--is-upgrade'),
+    );
     for (const kind of ['StatefulSet', 'Deployment']) expect(ofKind(four, kind)).toEqual(ofKind(two, kind));
     expect(ofKind(four, 'StatefulSet').map(({ spec }) => spec.replicas)).toEqual([3]);
     expect(four.flatMap(({ data }) => data?.shards ?? [])).toEqual(['4']);
     expect(podsIn(ofKind(four, 'Job')).map(({ spec }) => spec.containers[0])).toMatchObject([
-      { command: ['vedette', 'group', 'reshard'], args: expect.arrayContaining(['--only=after', '--shards=4']) },
+      {
+        command: ['vedette', 'group', 'reshard'],
+        args: expect.arrayContaining(['--only=after', '--shards=4']),
+      },
       { command: ['vedette', 'group', 'rebalance'], args: expect.arrayContaining(['--only=before']) },
     ]);
     expect(JSON.stringify(ofKind(two, 'NetworkPolicy')).match(/16\d{3}/g)).toEqual(['16379', '16399']);

@@ -52,7 +52,8 @@ function hasFailed(event, mode, { isProxy, lost, twice, errors, disconnections, 
   if (fault !== undefined) return true;
   if (!isProxy) return lost > 0;
   return (
-    lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true && ![event.replacesProxies].flat().includes(mode))
+    lost + twice + errors.length > 0 ||
+    (disconnections > 0 && event.replacesProxies !== true && ![event.replacesProxies].flat().includes(mode))
   );
 }
 

@@ -18,7 +18,7 @@ export function ServedMembers({
       <h2>Members</h2>
       <div class="groups">
         {groups.map((group) => {
- const { name, master, verdict, forecast } = group;
+          const { name, master, verdict, forecast } = group;
           const own = members.filter((member) => groupOf(member) === name);
           const followers = own.filter(({ addresses }) => !addresses.includes(master));
           return (

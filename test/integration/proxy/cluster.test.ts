@@ -187,7 +187,10 @@ test('the way from a group to a cluster keeps the data and the address', { timeo
 
   await run([...prefix, ...copy.map(local)].join('\n'));
   await stopGroup();
-  start([...prefix, local('vedette serve --cluster --members $NODES --proxy-only --bind a.example --port 6379')]);
+  start([
+    ...prefix,
+    local('vedette serve --cluster --members $NODES --proxy-only --bind a.example --port 6379'),
+  ]);
   await expect.poll(() => cli('MGET a b c'), PATIENTLY).toBe('1\n2\n3\n');
   expect(await cli('--user app --pass app-secret MGET a b c')).toBe('1\n2\n3\n');
   expect(await run(`vedette-cli -h 127.0.8.2 -p ${port + 1002} -a secret --no-auth-warning DBSIZE`)).toBe(

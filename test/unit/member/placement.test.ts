@@ -18,7 +18,9 @@ function evenMachines(count: number, zoneCount = count): Machine[] {
 
 /** The difference between the machines that occur most and least often. */
 function spreadOf(names: readonly MemberName[], machines: readonly Machine[]): number {
-  const loads = machines.map(({ name }) => names.filter((each) => each === name).length).sort((a, b) => a - b);
+  const loads = machines
+    .map(({ name }) => names.filter((each) => each === name).length)
+    .sort((a, b) => a - b);
   return loads.at(-1)! - loads[0];
 }
 
@@ -27,31 +29,56 @@ function arrivals(before: readonly MemberName[][], after: readonly MemberName[][
 }
 
 test('from any placement each shard gets distinct machines in as many zones as possible, and then stays', () => {
-  const holds = fc.property(anyMachines, counts, anyMachines, counts, (former, formerCount, machines, count) => {
-    const present = placeShards(former, [], formerCount);
-    const placed = placeShards(machines, present, count);
-    const zoneCount = (some: readonly Machine[]): number => new Set(some.map(({ zone }) => zone)).size;
-    expect(placed).toHaveLength(count);
-    for (const names of placed) {
-      const own = machines.filter(({ name }) => names.includes(name));
-      const size = Math.min(3, machines.length);
-      expect([names.length, own.length, zoneCount(own)]).toEqual([size, size, Math.min(3, zoneCount(machines))]);
-    }
-    for (const { zone } of machines)
-      expect(spreadOf(placed.flat(), machines.filter((each) => each.zone === zone))).toBeLessThan(2);
-    expect(placeShards(machines, placed, count)).toEqual(placed);
-    expect(placeShards(machines.toReversed(), present, count)).toEqual(placed);
-  });
+  const holds = fc.property(
+    anyMachines,
+    counts,
+    anyMachines,
+    counts,
+    (former, formerCount, machines, count) => {
+      const present = placeShards(former, [], formerCount);
+      const placed = placeShards(machines, present, count);
+      const zoneCount = (some: readonly Machine[]): number => new Set(some.map(({ zone }) => zone)).size;
+      expect(placed).toHaveLength(count);
+      for (const names of placed) {
+        const own = machines.filter(({ name }) => names.includes(name));
+        const size = Math.min(3, machines.length);
+        expect([names.length, own.length, zoneCount(own)]).toEqual([
+          size,
+          size,
+          Math.min(3, zoneCount(machines)),
+        ]);
+      }
+      for (const { zone } of machines)
+        expect(
+          spreadOf(
+            placed.flat(),
+            machines.filter((each) => each.zone === zone),
+          ),
+        ).toBeLessThan(2);
+      expect(placeShards(machines, placed, count)).toEqual(placed);
+      expect(placeShards(machines.toReversed(), present, count)).toEqual(placed);
+    },
+  );
   fc.assert(holds, RUNS);
 });
 
 test('zones of equal size give all machines equally many servers and masters', () => {
-  const holds = fc.property(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 3 }), counts, (zones, size, count) => {
-    const machines = evenMachines(zones * size, zones);
-    const placed = placeShards(machines, [], count);
-    expect(spreadOf(placed.flat(), machines)).toBeLessThan(2);
-    expect(spreadOf(placed.map(([master]) => master), machines)).toBeLessThan(2);
-  });
+  const holds = fc.property(
+    fc.integer({ min: 1, max: 4 }),
+    fc.integer({ min: 1, max: 3 }),
+    counts,
+    (zones, size, count) => {
+      const machines = evenMachines(zones * size, zones);
+      const placed = placeShards(machines, [], count);
+      expect(spreadOf(placed.flat(), machines)).toBeLessThan(2);
+      expect(
+        spreadOf(
+          placed.map(([master]) => master),
+          machines,
+        ),
+      ).toBeLessThan(2);
+    },
+  );
   fc.assert(holds, RUNS);
 });
 
@@ -60,7 +87,9 @@ test('an added machine takes only its share, and added shards move no server', (
     const before = placeShards(evenMachines(size), [], count);
     const grown = evenMachines(size + 1);
     const share = Math.floor((3 * count) / grown.length);
-    expect(arrivals(before, placeShards(grown, before, count))).toEqual(new Array(share).fill(grown[size].name));
+    expect(arrivals(before, placeShards(grown, before, count))).toEqual(
+      new Array(share).fill(grown[size].name),
+    );
     expect(arrivals(before, placeShards(evenMachines(size), before, count + added))).toEqual([]);
   });
   fc.assert(holds, RUNS);
@@ -70,13 +99,17 @@ test('a replacement takes exactly the servers of the machine that leaves', () =>
   const holds = fc.property(anyMachines, counts, ([leaving, ...others], count) => {
     const before = placeShards([leaving, ...others], [], count);
     const after = placeShards([{ ...leaving, name: parseMemberName('new') }, ...others], before, count);
-    expect(arrivals(before, after)).toHaveLength(before.flat().filter((name) => name === leaving.name).length);
+    expect(arrivals(before, after)).toHaveLength(
+      before.flat().filter((name) => name === leaving.name).length,
+    );
   });
   fc.assert(holds, RUNS);
 });
 
 test('fewer masters than machines lie in different zones', () => {
   const machines = machinesIn([0, 0, 0, 1, 1, 1, 2, 2, 2]);
-  const zones = placeShards(machines, [], 3).map(([master]) => machines.find(({ name }) => name === master)?.zone);
+  const zones = placeShards(machines, [], 3).map(
+    ([master]) => machines.find(({ name }) => name === master)?.zone,
+  );
   expect(zones.sort()).toEqual(['z0', 'z1', 'z2']);
 });

@@ -40,7 +40,11 @@ async function run(
   }
 }
 
-function change(world: ServedWorld, flags: ReshardFlags, onStep?: (output: string) => unknown): Promise<string> {
+function change(
+  world: ServedWorld,
+  flags: ReshardFlags,
+  onStep?: (output: string) => unknown,
+): Promise<string> {
   return run(world, (access, terminal) => reshard(access, terminal, A, flags), onStep);
 }
 
@@ -64,27 +68,41 @@ function inZones(zones: Record<string, string>, shardCount: number): ServedWorld
   return world;
 }
 
-test('a resharding continues after an interruption, and ends although the named member is lost', LIMIT, async () => {
-  const world = formed({ ...THREE, shardCount: 1 });
-  for (const tag of TAGS) fill(world, tag, 10, 10);
-  call(world, 'b', 'FUNCTION', 'LOAD', "#!lua name=keys\nredis.register_function('first', function(keys) return keys[1] end)");
-  expect(await change(world, { shards: 3, dryRun: true })).toMatch(/shard-3: add on.*Would move 5461 slots.*Nothing was changed/s);
-  expect(await status(world)).not.toContain('shard-2');
+test(
+  'a resharding continues after an interruption, and ends although the named member is lost',
+  LIMIT,
+  async () => {
+    const world = formed({ ...THREE, shardCount: 1 });
+    for (const tag of TAGS) fill(world, tag, 10, 10);
+    call(
+      world,
+      'b',
+      'FUNCTION',
+      'LOAD',
+      "#!lua name=keys\nredis.register_function('first', function(keys) return keys[1] end)",
+    );
+    expect(await change(world, { shards: 3, dryRun: true })).toMatch(
+      /shard-3: add on.*Would move 5461 slots.*Nothing was changed/s,
+    );
+    expect(await status(world)).not.toContain('shard-2');
 
-  expect(await change(world, { shards: 3 }, (output) => output.includes('Moved'))).not.toContain('100%');
-  const output = await change(world, { shards: 3 }, (text) => {
-    if (text.includes('Moved') && world.isRunning('a')) world.kill('a');
-  });
-  expect(output).toMatch(/100%.*The group has 3 shards on 3 machines\.\n$/s);
-  expect(call(world, 'b', 'DBSIZE')).toBe(40);
-  expect(TAGS.map((tag) => call(world, 'b', 'FCALL', 'first', '1', tag))).toEqual(TAGS);
-});
+    expect(await change(world, { shards: 3 }, (output) => output.includes('Moved'))).not.toContain('100%');
+    const output = await change(world, { shards: 3 }, (text) => {
+      if (text.includes('Moved') && world.isRunning('a')) world.kill('a');
+    });
+    expect(output).toMatch(/100%.*The group has 3 shards on 3 machines\.\n$/s);
+    expect(call(world, 'b', 'DBSIZE')).toBe(40);
+    expect(TAGS.map((tag) => call(world, 'b', 'FCALL', 'first', '1', tag))).toEqual(TAGS);
+  },
+);
 
 test('data that would not fit stop a resharding before it starts, or else at the target', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 1, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '16mb');
   fill(world, 'a', 80, 100_000);
-  expect(await change(world, { shards: 2 })).toMatch(/^ServeError: .*shard-2 would need about .* MB.* limit of 8 MB/s);
+  expect(await change(world, { shards: 2 })).toMatch(
+    /^ServeError: .*shard-2 would need about .* MB.* limit of 8 MB/s,
+  );
   // Now the numbers of keys suggest that each half of the slots has half of the data.
   fill(world, 'b', 80, 1);
   expect(await change(world, { shards: 2 })).toMatch(/ServeError: .*was undone.*OOM.* 8388608/s);
@@ -103,8 +121,12 @@ test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, 
     return servers.find(({ ask }) => String(ask('ROLE')).startsWith('master'))!;
   });
   const slot = String(keySlot('b'));
-  expect(target.ask('CLUSTER', 'SETSLOT', slot, 'IMPORTING', String(source.ask('CLUSTER', 'MYID')))).toBe('OK');
-  expect(source.ask('CLUSTER', 'SETSLOT', slot, 'MIGRATING', String(target.ask('CLUSTER', 'MYID')))).toBe('OK');
+  expect(target.ask('CLUSTER', 'SETSLOT', slot, 'IMPORTING', String(source.ask('CLUSTER', 'MYID')))).toBe(
+    'OK',
+  );
+  expect(source.ask('CLUSTER', 'SETSLOT', slot, 'MIGRATING', String(target.ask('CLUSTER', 'MYID')))).toBe(
+    'OK',
+  );
   expect(target.ask('RESTORE-ASKING', '{b}1', '0', String(source.ask('DUMP', '{b}1')))).toBe('OOM');
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '100mb');
   expect(await change(world, {})).toContain('The group has 2 shards');
@@ -112,22 +134,32 @@ test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, 
   expect(call(world, 'b', 'EXISTS', '{a}1', '{b}1')).toBe(2);
 });
 
-test('a rebalancing drains a machine and fills it again, and the verdict follows the zones', LIMIT, async () => {
-  const world = inZones({ a: 'east', b: 'east', c: 'west', d: 'north' }, 2);
-  for (const tag of TAGS) fill(world, tag, 10, 10);
-  expect(await status(world)).toMatch(/^HEALTHY.* any one member or zone\..*shard-2 \(8192 slots\)/);
-  expect(await change(world, { members: 'a,b,c,d', only: 'before' })).toBe('No server has to move.\n');
-  expect(await change(world, { members: 'a,b,c', only: 'before' })).toMatch(/shard-1: move from d to.* on 3 machines/s);
-  world.advance(10_000);
-  expect(await status(world)).toMatch(/^AT RISK: The zone east has the majority of shard-1 and shard-2.* d spare up .*group rebalance a/);
-  expect(await change(world, {})).toContain('on 4 machines');
-  expect(call(world, 'b', 'DBSIZE')).toBe(40);
-});
+test(
+  'a rebalancing drains a machine and fills it again, and the verdict follows the zones',
+  LIMIT,
+  async () => {
+    const world = inZones({ a: 'east', b: 'east', c: 'west', d: 'north' }, 2);
+    for (const tag of TAGS) fill(world, tag, 10, 10);
+    expect(await status(world)).toMatch(/^HEALTHY.* any one member or zone\..*shard-2 \(8192 slots\)/);
+    expect(await change(world, { members: 'a,b,c,d', only: 'before' })).toBe('No server has to move.\n');
+    expect(await change(world, { members: 'a,b,c', only: 'before' })).toMatch(
+      /shard-1: move from d to.* on 3 machines/s,
+    );
+    world.advance(10_000);
+    expect(await status(world)).toMatch(
+      /^AT RISK: The zone east has the majority of shard-1 and shard-2.* d spare up .*group rebalance a/,
+    );
+    expect(await change(world, {})).toContain('on 4 machines');
+    expect(call(world, 'b', 'DBSIZE')).toBe(40);
+  },
+);
 
 test('status and verify name shards and machines', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 2 });
   const check = (command: typeof verify, host: string): Promise<string> =>
-    run(world, (access, terminal) => command(access, new Screen(terminal, access.machine, false), parseMemberName(host), PLAIN_ORDERS));
+    run(world, (access, terminal) =>
+      command(access, new Screen(terminal, access.machine, false), parseMemberName(host), PLAIN_ORDERS),
+    );
   expect(await status(world)).toMatch(/^HEALTHY.* any one member\. .*b\/shard-2 master up 8192/);
   call(world, 'a', 'EVAL', "redis.set_repl(redis.REPL_NONE) redis.call('SET', KEYS[1], 1)", '1', 'a');
   expect(await check(verify, 'c')).toMatch(/INCONSISTENT.*shard-2.*"a" is extra.*group resync b\n/s);

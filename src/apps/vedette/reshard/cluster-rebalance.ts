@@ -1,6 +1,12 @@
 /** Rebalances members with `--cluster`. They derive their shards from the list, so only slots have to move. */
 import { delay } from '../../../base/platform/delay.js';
-import { describeMove, DRY_RUN_RESULT, NO_SLOT_MOVES, type ReshardContext, type ReshardRequest } from './context.js';
+import {
+  describeMove,
+  DRY_RUN_RESULT,
+  NO_SLOT_MOVES,
+  type ReshardContext,
+  type ReshardRequest,
+} from './context.js';
 import { expectRolledOut, goalsOfCluster, removesShards } from './goals.js';
 import { retry } from './retry.js';
 import { isNearlyEven, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
@@ -14,9 +20,13 @@ export async function rebalanceCluster(context: ReshardContext, request: Reshard
   const { members, phase } = request;
   if (phase === 'before' && !(await retry(context, () => mustDrain(context, request))))
     return context.print(NO_SLOT_MOVES);
-  const reconciler = new SlotReconciler(context, async () => goalsOfCluster(await context.readReports(), members));
+  const reconciler = new SlotReconciler(context, async () =>
+    goalsOfCluster(await context.readReports(), members),
+  );
   const movesFor = (shards: readonly ShardLoad[]): Move[] => (isNearlyEven(shards) ? [] : planMoves(shards));
-  const shards = await retry(context, () => reconciler.readFitting((all) => shortagesAfter(all, movesFor(all))));
+  const shards = await retry(context, () =>
+    reconciler.readFitting((all) => shortagesAfter(all, movesFor(all))),
+  );
   const moves = movesFor(shards);
   for (const move of moves) context.print(describeMove(move, request));
   if (request.isDryRun) return context.print(moves.length === 0 ? NO_SLOT_MOVES : DRY_RUN_RESULT);

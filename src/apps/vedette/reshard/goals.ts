@@ -4,7 +4,14 @@ import { leavingShards } from '../../../member/decisions/layout.js';
 import { shardViewOf } from '../../../member/decisions/leadership.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { hostsOf, shardName, type NamedShard } from '../../../member/model/layout.js';
-import { addressOf, describeList, serverName, SHARD_SIZE, shortName, type MemberName } from '../../../member/model/member-list.js';
+import {
+  addressOf,
+  describeList,
+  serverName,
+  SHARD_SIZE,
+  shortName,
+  type MemberName,
+} from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { serverReportsOf } from '../../../member/model/server-reports.js';
 import { NotYet } from './retry.js';
@@ -16,10 +23,20 @@ import type { ShardGoal } from './shard-masters.js';
  * @param isPreview no shard needs slots yet
  * @throws NotYet
  */
-export function goalsOfShards(reports: readonly Report[], shards: readonly NamedShard[], isPreview: boolean): ShardGoal[] {
+export function goalsOfShards(
+  reports: readonly Report[],
+  shards: readonly NamedShard[],
+  isPreview: boolean,
+): ShardGoal[] {
   const servers = serverReportsOf(reports);
-  const masters = shards.map((shard) => masterAmong(hostsOf(shard).map((member) => serverName(member, shard.number)), servers));
-  const isCovered = masters.reduce((sum, master) => sum + (master?.server?.node?.slots ?? 0), 0) === SLOT_COUNT;
+  const masters = shards.map((shard) =>
+    masterAmong(
+      hostsOf(shard).map((member) => serverName(member, shard.number)),
+      servers,
+    ),
+  );
+  const isCovered =
+    masters.reduce((sum, master) => sum + (master?.server?.node?.slots ?? 0), 0) === SLOT_COUNT;
   return shards.flatMap((shard, index) => {
     const isDraining = shard.isDraining === true;
     const isLeftOut = masters[index] === null && isCovered && (isDraining || isPreview);
@@ -31,7 +48,9 @@ export function goalsOfShards(reports: readonly Report[], shards: readonly Named
 export function goalsOfCluster(reports: readonly Report[], future?: readonly MemberName[]): ShardGoal[] {
   const [{ list, group, name }] = reports;
   const names = future ?? list.names;
-  const other = reports.find((each) => list.names.includes(each.name) && describeList(each.list) !== describeList(list));
+  const other = reports.find(
+    (each) => list.names.includes(each.name) && describeList(each.list) !== describeList(list),
+  );
   if (other !== undefined) throw new NotYet(`${other.name} has another list of members than ${name}`);
   const layout = group?.layout ?? null;
   if (layout === null || layout.shards.length < Math.floor(list.names.length / SHARD_SIZE))
@@ -42,7 +61,10 @@ export function goalsOfCluster(reports: readonly Report[], future?: readonly Mem
     const isDraining = leaving.includes(shard);
     const kept = members.filter((member) => names.includes(member));
     if (!isDraining && future !== undefined && kept.length < SHARD_SIZE - 1)
-      throw new ServeError('REFUSED', `the shard of ${members.join(', ')} would lose two members. Remove fewer at a time.`);
+      throw new ServeError(
+        'REFUSED',
+        `the shard of ${members.join(', ')} would lose two members. Remove fewer at a time.`,
+      );
     return goalOf(`the shard of ${shortName(members[0])}`, masterAmong(members, reports), isDraining);
   });
 }

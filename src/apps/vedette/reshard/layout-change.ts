@@ -4,14 +4,28 @@
  */
 import { fieldsOf } from '../../../client/reply.js';
 import { zonesIn } from '../../../member/decisions/layout.js';
-import { requestedLayout } from '../../../member/decisions/sharded-layout.js';
+import { requestedLayout, shardCountOf } from '../../../member/decisions/sharded-layout.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { hostsOf, isPlaced, isSameShard, memoryDivisorOf, shardName, type NamedShard, type ShardedLayout } from '../../../member/model/layout.js';
+import {
+  hostsOf,
+  isPlaced,
+  isSameShard,
+  memoryDivisorOf,
+  shardName,
+  type NamedShard,
+  type ShardedLayout,
+} from '../../../member/model/layout.js';
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { projectionOf } from '../../../member/model/server-reports.js';
 import { counted, enumerated } from '../../../operations/monitoring/format.js';
-import { describeMove, DRY_RUN_RESULT, NO_SLOT_MOVES, type ReshardContext, type ReshardRequest } from './context.js';
+import {
+  describeMove,
+  DRY_RUN_RESULT,
+  NO_SLOT_MOVES,
+  type ReshardContext,
+  type ReshardRequest,
+} from './context.js';
 import { goalsOfShards } from './goals.js';
 import { COPY_LIMIT_MS, NotYet, retry } from './retry.js';
 import type { ShardGoal, ShardState } from './shard-masters.js';
@@ -41,11 +55,17 @@ export class LayoutChange {
     const { reports, layout } = await retry(context, () => this.observe());
     const machines = this.machinesFor({ reports, layout });
     const isLeaving = (name: MemberName): boolean => !machines.includes(name);
-    if (request.phase === 'before' && !layout.shards.some((shard) => [...hostsOf(shard), ...shard.target].some(isLeaving)))
+    if (
+      request.phase === 'before' &&
+      !layout.shards.some((shard) => [...hostsOf(shard), ...shard.target].some(isLeaving))
+    )
       return context.print('No server has to move.');
-    const { shardCount = remainingIn(layout).length } = request;
+    const { shardCount = shardCountOf(layout) } = request;
     checkedList(machines, [], true, shardCount);
-    const desired = requestedLayout(layout, { shardCount, machines }, zonesIn(reports));
+    const requested = requestedLayout(layout, { shardCount, machines }, zonesIn(reports));
+    // The zone of a silent machine is unknown, so the members keep their placement for a repeated request.
+    const isAnySilent = machines.some((name) => !reports.some((report) => report.name === name));
+    const desired = isAnySilent && outlineOf(requested) === outlineOf(layout) ? layout : requested;
     const moves = await retry(context, () => this.checkedMoves(desired));
     for (const shard of desired.shards) describeChanges(shard, layout).forEach((line) => context.print(line));
     for (const move of moves) context.print(describeMove(move, request));
@@ -53,8 +73,15 @@ export class LayoutChange {
     if (request.isDryRun) return context.print(DRY_RUN_RESULT);
 
     const subject = JSON.stringify({ shardCount, machines });
-    this.committed = await retry(context, async () => layoutIn([await context.commit('change-layout', subject)]));
-    await retry(context, () => this.expectAll((shard) => shard.isDraining === true || isPlaced(shard), 'moving to other machines'), COPY_LIMIT_MS);
+    this.committed = await retry(context, async () =>
+      layoutIn([await context.commit('change-layout', subject)]),
+    );
+    await retry(
+      context,
+      () =>
+        this.expectAll((shard) => shard.isDraining === true || isPlaced(shard), 'moving to other machines'),
+      COPY_LIMIT_MS,
+    );
     await this.reconciler.run();
     await retry(context, () => this.expectAll(({ isDraining }) => isDraining !== true, 'being removed'));
     await retry(context, async () => {
@@ -108,12 +135,16 @@ export class LayoutChange {
     const replies = await Promise.all(
       (await this.readGoals()).map((goal) => this.context.masters.call(goal, ['CONFIG', 'GET', 'maxmemory'])),
     );
-    return replies.reduce<number>((least, reply) => Math.min(least, Number(fieldsOf(reply)?.get('maxmemory')) || Infinity), Infinity);
+    return replies.reduce<number>(
+      (least, reply) => Math.min(least, Number(fieldsOf(reply)?.get('maxmemory')) || Infinity),
+      Infinity,
+    );
   }
 
   private async expectAll(isDone: (shard: NamedShard) => boolean, activity: string): Promise<void> {
     const late = (await this.observe()).layout.shards.filter((shard) => !isDone(shard));
-    if (late.length > 0) throw new NotYet(`the servers of ${enumerated(late.map(shardName))} are ${activity}`);
+    if (late.length > 0)
+      throw new NotYet(`the servers of ${enumerated(late.map(shardName))} are ${activity}`);
   }
 }
 
@@ -128,7 +159,7 @@ function remainingIn({ shards }: ShardedLayout): NamedShard[] {
 }
 
 function outlineOf(layout: ShardedLayout): string {
-  return `${remainingIn(layout).length} ${layout.machines.toSorted().join()}`;
+  return `${shardCountOf(layout)} ${layout.machines.toSorted().join()}`;
 }
 
 /** Shards that do not run yet are empty. */
@@ -145,7 +176,8 @@ function describeChanges(shard: NamedShard, before: ShardedLayout): string[] {
   const without = (names: readonly MemberName[], others: readonly MemberName[]): string =>
     enumerated(names.filter((each) => !others.includes(each)).map(shortName));
   if (shard.isDraining === true) return [`${name}: remove`];
-  if (!before.shards.some((each) => isSameShard(each, shard))) return [`${name}: add on ${without(target, [])}`];
+  if (!before.shards.some((each) => isSameShard(each, shard)))
+    return [`${name}: add on ${without(target, [])}`];
   const added = without(target, members);
   return added === '' ? [] : [`${name}: move from ${without(members, target)} to ${added}`];
 }

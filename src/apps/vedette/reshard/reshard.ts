@@ -4,7 +4,13 @@ import type { Terminal } from '../../../base/platform/terminal.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { formatAddress } from '../../../client/address.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { addressOf, checkedList, isSharded, parseMemberNames, type MemberName } from '../../../member/model/member-list.js';
+import {
+  addressOf,
+  checkedList,
+  isSharded,
+  parseMemberNames,
+  type MemberName,
+} from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { ClusterCommandLine } from '../../vedette-cli/cluster/command-line.js';
 import { runClusterManager } from '../../vedette-cli/cluster/program.js';
@@ -34,22 +40,42 @@ export function removesMembers(disk: Disk, formerFile: string, future: string): 
 }
 
 /** @throws ServeError */
-export async function reshard(access: MemberAccess, terminal: Terminal, member: MemberName, flags: ReshardFlags): Promise<void> {
+export async function reshard(
+  access: MemberAccess,
+  terminal: Terminal,
+  member: MemberName,
+  flags: ReshardFlags,
+): Promise<void> {
   const { shards: shardCount, only: phase } = flags;
-  const members = flags.members === undefined ? undefined : parseMemberNames(flags.members, addressOf(member, 'clients').port);
-  if (members === undefined && phase !== undefined) throw new ServeError('BAD_SETTING', '--only needs --members');
+  const members =
+    flags.members === undefined
+      ? undefined
+      : parseMemberNames(flags.members, addressOf(member, 'clients').port);
+  if (members === undefined && phase !== undefined)
+    throw new ServeError('BAD_SETTING', '--only needs --members');
   const request = { shardCount, members, phase, isDryRun: flags.dryRun === true };
   const session = new Session(access, terminal, [member, ...(members ?? [])]);
   try {
     if (phase === 'after')
-      await retry(session, async () => expectRolledOut(await session.readReports(), members ?? []), COPY_LIMIT_MS);
+      await retry(
+        session,
+        async () => expectRolledOut(await session.readReports(), members ?? []),
+        COPY_LIMIT_MS,
+      );
     // Outside a rollout a wrong address fails immediately.
-    const [{ list, name }] = phase === undefined ? [await access.ask(member)] : await retry(session, () => session.readReports());
+    const [{ list, name }] =
+      phase === undefined ? [await access.ask(member)] : await retry(session, () => session.readReports());
     if (isSharded(list)) return await new LayoutChange(session, request).run();
     if (!list.isCluster)
-      throw new ServeError('REFUSED', `${name} runs without shards. Start a new group with --shards, and copy the data with \`vedette migrate\`.`);
+      throw new ServeError(
+        'REFUSED',
+        `${name} runs without shards. Start a new group with --shards, and copy the data with \`vedette migrate\`.`,
+      );
     if (shardCount !== undefined)
-      throw new ServeError('REFUSED', `${name} runs with --cluster, where three members form each shard. Change the member list, and use \`vedette group rebalance\`.`);
+      throw new ServeError(
+        'REFUSED',
+        `${name} runs with --cluster, where three members form each shard. Change the member list, and use \`vedette group rebalance\`.`,
+      );
     if (members !== undefined) checkedList(members, [], true);
     await rebalanceCluster(session, request);
   } finally {
@@ -104,7 +130,13 @@ class Session implements ReshardContext {
     const line = new ClusterCommandLine();
     line.subcommand = 'fix';
     line.words = [formatAddress(master)];
-    const status = await runClusterManager(this.platform, this.terminal, line, { ...this.access.credentials }, null);
+    const status = await runClusterManager(
+      this.platform,
+      this.terminal,
+      line,
+      { ...this.access.credentials },
+      null,
+    );
     if (status !== 0) throw new NotYet(`the open slots of ${name} could not be closed`);
   }
 }

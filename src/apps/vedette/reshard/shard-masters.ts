@@ -102,7 +102,8 @@ export class ShardMasters {
 
 function memoryIn(info: InfoFields): { dataBytes: number; baseBytes: number; limitBytes: number } {
   const bytes = (field: string): number => Number(info.get(field) ?? 0);
-  const fixedBytes = bytes('used_memory_startup') + bytes('used_memory_scripts') + bytes('mem_clients_normal');
+  const fixedBytes =
+    bytes('used_memory_startup') + bytes('used_memory_scripts') + bytes('mem_clients_normal');
   const streamBytes = bytes('mem_replication_backlog') + bytes('mem_not_counted_for_evict');
   const dataBytes = Math.max(0, bytes('used_memory') - fixedBytes - streamBytes);
   // A move fills the replication backlog.

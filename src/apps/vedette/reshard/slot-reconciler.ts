@@ -10,7 +10,14 @@ import { isRunning, lacksMemory, type SlotExportEntry } from '../../vedette-cli/
 import { SlotSet } from '../../vedette-cli/cluster/slot-set.js';
 import { NotYet, retry, type RetryContext } from './retry.js';
 import type { ShardGoal, ShardMasters, ShardState } from './shard-masters.js';
-import { nextBatches, planMoves, shortagesAfter, slotCountOf, type Move, type Shortage } from './slot-plan.js';
+import {
+  nextBatches,
+  planMoves,
+  shortagesAfter,
+  slotCountOf,
+  type Move,
+  type Shortage,
+} from './slot-plan.js';
 
 const POLL_MS = 50;
 const GRANT_WAIT_MS = 2000;
@@ -61,7 +68,9 @@ export class SlotReconciler {
       const doneSlots = totalSlots - leftSlots;
       if (doneSlots === printedSlots) return;
       printedSlots = doneSlots;
-      context.print(`Moved ${doneSlots} of ${counted(totalSlots, 'slot')} (${Math.floor((100 * doneSlots) / totalSlots)}%).`);
+      context.print(
+        `Moved ${doneSlots} of ${counted(totalSlots, 'slot')} (${Math.floor((100 * doneSlots) / totalSlots)}%).`,
+      );
     };
     while (await retry(context, () => this.round(onPlan))) {
       // One plan moves no slot twice.
@@ -102,7 +111,14 @@ export class SlotReconciler {
     const bounds = SlotSet.of(slots)
       .ranges()
       .flatMap(({ first, last }) => [String(first), String(last)]);
-    await this.context.masters.call(source, ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...bounds, 'NODE', target.masterId]);
+    await this.context.masters.call(source, [
+      'CLUSTER',
+      'MIGRATESLOTS',
+      'SLOTSRANGE',
+      ...bounds,
+      'NODE',
+      target.masterId,
+    ]);
     const latest = (await this.finishedExports(source)).at(0);
     const subject = `a move from ${source.name} to ${target.name}`;
     if (latest === undefined) throw new NotYet(`a restart has interrupted ${subject}`);
@@ -119,7 +135,10 @@ export class SlotReconciler {
       const entries = await masters.exportsOf(shard);
       if (!entries.some(isRunning)) return entries;
       // Only this state can last for good: the source waits for a target shard that is down.
-      if (entries.some(({ state }) => state === 'failover-granted') && ++grantedPolls * POLL_MS > GRANT_WAIT_MS)
+      if (
+        entries.some(({ state }) => state === 'failover-granted') &&
+        ++grantedPolls * POLL_MS > GRANT_WAIT_MS
+      )
         throw new NotYet(`${shard.name} does not know the outcome of its last move`);
     }
   }
@@ -139,5 +158,8 @@ function describeShortage({ name, neededBytes, limitBytes }: Shortage): string {
 
 function memoryError(details: readonly string[]): ServeError {
   const lines = details.map((detail) => `  ${detail}\n`).join('');
-  return new ServeError('REFUSED', `stopped, because the data would not fit in memory:\n${lines}${MEMORY_ADVICE}`);
+  return new ServeError(
+    'REFUSED',
+    `stopped, because the data would not fit in memory:\n${lines}${MEMORY_ADVICE}`,
+  );
 }

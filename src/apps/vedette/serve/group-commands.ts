@@ -149,7 +149,12 @@ export function addGroupCommands(
     const { reshard, removesMembers } = await import('../reshard/reshard.js');
     const { only, members, formerMembersFile: file } = flags;
     // Before the first installation not even the password exists.
-    if (only === 'before' && members !== undefined && file !== undefined && !removesMembers(platform.disk, file, members))
+    if (
+      only === 'before' &&
+      members !== undefined &&
+      file !== undefined &&
+      !removesMembers(platform.disk, file, members)
+    )
       return screen.line('No member leaves, so no slot has to move.');
     const { access, member } = await connect();
     await reshard(access, terminal, member, flags);
@@ -158,8 +163,14 @@ export function addGroupCommands(
   add('reshard', 'change the number of shards while clients keep working', runReshard)
     .requiredOption('--shards <count>', 'the new number of shards', countFrom(1))
     .option('--dry-run', DRY_RUN_HELP)
-    .option('--members <names>', 'the members that are to run the shards (default: those that do now)', memberList)
-    .addOption(new Option('--only <phase>', 'first wait until all those members have that list').choices(['after']));
+    .option(
+      '--members <names>',
+      'the members that are to run the shards (default: those that do now)',
+      memberList,
+    )
+    .addOption(
+      new Option('--only <phase>', 'first wait until all those members have that list').choices(['after']),
+    );
 
   add('rebalance', 'spread the data over added members, and drain those that leave', runReshard)
     .option('--dry-run', DRY_RUN_HELP)
@@ -179,7 +190,9 @@ export function addGroupCommands(
 }
 
 function memberList(text: string): string {
-  return givenAddresses(text).map(({ address }) => address).join(',');
+  return givenAddresses(text)
+    .map(({ address }) => address)
+    .join(',');
 }
 
 /** The first member that answers. If none does, the order goes to the first name, and fails or waits with its own reason. */

@@ -10,11 +10,27 @@ import type {
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../../operations/monitoring/reading/survey.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { shardName } from '../../../member/model/layout.js';
-import { addressOf, isSharded, serverName, SHARD_SIZE, shortName, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import {
+  addressOf,
+  isSharded,
+  serverName,
+  SHARD_SIZE,
+  shortName,
+  type MemberList,
+  type MemberName,
+} from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { projectionOf, serverReportsOf } from '../../../member/model/server-reports.js';
 import { shardedRosterOf } from './sharded-roster.js';
-import { listOfGroup, orderLine, partAddresses, PLAIN_ORDERS, rosterOf, shown, type OrderWords } from './roster.js';
+import {
+  listOfGroup,
+  orderLine,
+  partAddresses,
+  PLAIN_ORDERS,
+  rosterOf,
+  shown,
+  type OrderWords,
+} from './roster.js';
 
 export function targetOfMembers(
   list: MemberList,
@@ -44,7 +60,9 @@ export function targetOfMembers(
       troubles: () => troublesIn(reports(), words),
       roster: () => {
         const projection = projectionOf(reports());
-        return projection === null ? rosterOf(list, reports(), words) : shardedRosterOf(projection, list, reports(), words);
+        return projection === null
+          ? rosterOf(list, reports(), words)
+          : shardedRosterOf(projection, list, reports(), words);
       },
       files: () => filesOf(reports()),
     },
@@ -67,7 +85,9 @@ function troublesIn(reports: readonly Report[], words: OrderWords): MemberTroubl
   const projection = projectionOf(reports);
   return reports.flatMap((report) => {
     const servers = projection?.reportsOf(report) ?? [];
-    return (servers.length === 0 ? [report] : servers).flatMap((each) => troubleIn(each, { projection, ...words }));
+    return (servers.length === 0 ? [report] : servers).flatMap((each) =>
+      troubleIn(each, { projection, ...words }),
+    );
   });
 }
 
@@ -97,12 +117,16 @@ function filesOf(reports: readonly Report[]): MemberFiles[] {
 function placementsOf(reports: readonly Report[], words: OrderWords): Placement[] {
   if (reports.length === 0) return [];
   const [{ list, group, name: first }] = reports;
-  const reportsOf = (names: readonly MemberName[]): Report[] => names.flatMap((name) => reports.find((report) => report.name === name) ?? []);
-  const zonesOf = (names: readonly MemberName[]): string[] => reportsOf(names).flatMap(({ zone }) => (zone === '' ? [] : shown(zone)));
+  const reportsOf = (names: readonly MemberName[]): Report[] =>
+    names.flatMap((name) => reports.find((report) => report.name === name) ?? []);
+  const zonesOf = (names: readonly MemberName[]): string[] =>
+    reportsOf(names).flatMap(({ zone }) => (zone === '' ? [] : shown(zone)));
   const placementOf = (names: readonly MemberName[], shard?: Placement['shard']): Placement => ({
     size: names.length,
     silentCount: names.length - reportsOf(names).length,
-    members: reportsOf(names).flatMap(({ name, machine }) => (machine === undefined ? [] : { name, machine })),
+    members: reportsOf(names).flatMap(({ name, machine }) =>
+      machine === undefined ? [] : { name, machine },
+    ),
     shard,
   });
   if (!list.isCluster) return [placementOf(list.names)];
@@ -110,7 +134,8 @@ function placementsOf(reports: readonly Report[], words: OrderWords): Placement[
   const canSpread = sharded !== undefined && new Set(zonesOf(list.names)).size >= SHARD_SIZE;
   const rebalanceCommand = canSpread ? orderLine(`vedette group rebalance ${first}`, words) : undefined;
   return ((sharded ?? group?.layout)?.shards ?? []).map(({ members }, index) => {
-    const name = sharded === undefined ? `the shard of ${shortName(members[0])}` : shardName(sharded.shards[index]);
+    const name =
+      sharded === undefined ? `the shard of ${shortName(members[0])}` : shardName(sharded.shards[index]);
     return placementOf(members, { name, zones: zonesOf(members), rebalanceCommand });
   });
 }

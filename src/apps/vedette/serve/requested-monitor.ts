@@ -74,7 +74,10 @@ export class RequestedMonitor {
   /** A change of these is shown immediately, and rates at the monitor's next sample. */
   private get roles(): string {
     const { report, otherReports } = this.service;
-    const rolesIn = (each: Report): unknown[] => [each.name, (each.servers ?? [each]).map(({ isReady, server }) => [isReady, server?.master])];
+    const rolesIn = (each: Report): unknown[] => [
+      each.name,
+      (each.servers ?? [each]).map(({ isReady, server }) => [isReady, server?.master]),
+    ];
     return [report ?? [], otherReports].flat().map(rolesIn).join();
   }
 }

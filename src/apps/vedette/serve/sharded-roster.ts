@@ -6,11 +6,23 @@ import type { ServerProjection } from '../../../member/model/server-reports.js';
 import type { ListedMember, Roster } from '../../../operations/monitoring/reading/reading.js';
 import { rosterOf, type OrderWords } from './roster.js';
 
-export function shardedRosterOf(projection: ServerProjection, list: MemberList, reports: readonly Report[], words: OrderWords): Roster {
+export function shardedRosterOf(
+  projection: ServerProjection,
+  list: MemberList,
+  reports: readonly Report[],
+  words: OrderWords,
+): Roster {
   const machines = rosterOf(list, reports, words);
-  const servers = rosterOf(projection.list, reports.flatMap((report) => projection.reportsOf(report)), { projection, ...words });
+  const servers = rosterOf(
+    projection.list,
+    reports.flatMap((report) => projection.reportsOf(report)),
+    { projection, ...words },
+  );
   const homes = new Map(
-    [...projection.servers].map(([name, { member, shard }]) => [shortName(name), { machine: shortName(member), shard: shardName(shard) }]),
+    [...projection.servers].map(([name, { member, shard }]) => [
+      shortName(name),
+      { machine: shortName(member), shard: shardName(shard) },
+    ]),
   );
   const label = (name: string): string => {
     const home = homes.get(name);

@@ -3,10 +3,11 @@ import { counted, formatBytes, joinedSentences } from '../../../operations/monit
 import { headlineOf, shownMigration, titleOf } from '../../../operations/monitoring/headline.js';
 import { backupText } from '../../../operations/monitoring/model/backup.js';
 import {
- shardTitle, type Cause,
- type GroupStatus,
- type ServedMemberStatus,
- type Status,
+  shardTitle,
+  type Cause,
+  type GroupStatus,
+  type ServedMemberStatus,
+  type Status,
 } from '../../../operations/monitoring/model/status.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
@@ -93,7 +94,10 @@ export function printSummary(screen: Screen, { health, summary }: Status): void 
 
 export function groupColumn({ mode, served }: Status): Column {
   const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
-  return { title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME', cell: ({ group }) => group ?? '' };
+  return {
+    title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME',
+    cell: ({ group }) => group ?? '',
+  };
 }
 
 function printServedMembers(screen: Screen, status: Status, members: readonly ServedMemberStatus[]): void {

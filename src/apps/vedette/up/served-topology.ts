@@ -2,7 +2,12 @@
 import { formatAddress } from '../../../client/address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { shardedLayoutOf } from '../../../member/model/layout.js';
-import { addressOf, parseMemberName, requiredPorts, type MemberName } from '../../../member/model/member-list.js';
+import {
+  addressOf,
+  parseMemberName,
+  requiredPorts,
+  type MemberName,
+} from '../../../member/model/member-list.js';
 import { LabError } from '../../topologies/errors.js';
 import { Member } from '../../topologies/member.js';
 import { executablePath } from '../../topologies/programs.js';

@@ -28,7 +28,12 @@ export class ShardServers {
     this.all = layout.shards.flatMap(({ number }) =>
       members.map((member, index): ShardServer => {
         const address = addressOf(serverName(names[index], number), 'clients');
-        const connection = new KeptConnection(platform, address, { clientName: OBSERVER_NAME }, DEFAULT_TIMEOUT_MS);
+        const connection = new KeptConnection(
+          platform,
+          address,
+          { clientName: OBSERVER_NAME },
+          DEFAULT_TIMEOUT_MS,
+        );
         return {
           member,
           connection,
@@ -42,7 +47,13 @@ export class ShardServers {
           },
           call: (...args) =>
             new Promise<Reply>((resolve, reject) =>
-              connection.open().ask(args, (error, reply) => (error === null ? resolve(reply) : reject(error)), DEFAULT_TIMEOUT_MS),
+              connection
+                .open()
+                .ask(
+                  args,
+                  (error, reply) => (error === null ? resolve(reply) : reject(error)),
+                  DEFAULT_TIMEOUT_MS,
+                ),
             ),
         };
       }),
@@ -62,7 +73,9 @@ export class ShardServers {
       (outcome) =>
         outcome.status === 'fulfilled' &&
         parseClusterNodes(String(outcome.value)).some(
-          (node) => node.flags.has('myself') && rangesOf(node).some(({ first, last }) => first <= slot && slot <= last),
+          (node) =>
+            node.flags.has('myself') &&
+            rangesOf(node).some(({ first, last }) => first <= slot && slot <= last),
         ),
     );
     return index === -1 ? null : running[index].member;

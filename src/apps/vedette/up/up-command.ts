@@ -143,7 +143,12 @@ function addUpServe(
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags) => {
     const { demonstrateServe } = await import('./up-serve.js');
-    const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir, shardCount: flags.shards };
+    const settings = {
+      port: flags.port,
+      downAfterMs: flags.downAfter,
+      directory: flags.dir,
+      shardCount: flags.shards,
+    };
     onStatus(
       await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
         summary: `three members of vedette serve${flags.shards === undefined ? '' : ` --shards ${flags.shards}`}`,

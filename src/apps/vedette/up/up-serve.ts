@@ -24,7 +24,9 @@ export async function demonstrateServe(platform: Platform, settings: ServedSetti
   const others = portsNear(settings.port, CLIENT_PORT)
     .filter((port) => isMemberName(`${HOST}:${port + 2}`))
     .map((port) => ({ options: `--port ${port}`, ports: servedPorts(port, shardCount) }));
-  await withAdviceOnPorts(platform, others, () => waitForFreePorts(platform, servedPorts(settings.port, shardCount)));
+  await withAdviceOnPorts(platform, others, () =>
+    waitForFreePorts(platform, servedPorts(settings.port, shardCount)),
+  );
   const limitMs = defaultLimitMs(platform);
   const topology = new ServedTopology(platform, { startTimeoutMs: START_FACTOR * limitMs, ...settings });
   try {
@@ -66,7 +68,9 @@ class ServeDemonstration implements Demonstration {
       };
     });
     this.observer = new LocalObserver(platform, {
-      ...(shardServers === null ? { members: [...members, ...sentinels], masterName } : { members: shardServers.all }),
+      ...(shardServers === null
+        ? { members: [...members, ...sentinels], masterName }
+        : { members: shardServers.all }),
       password,
       forClients: () => topology.forClients(),
     });
@@ -89,7 +93,9 @@ class ServeDemonstration implements Demonstration {
     const { names, masterName, directory, shardServers } = this.topology;
     return {
       VEDETTE_MEMBERS: names.join(),
-      ...(shardServers === null ? { VEDETTE_MASTER_NAME: masterName, VEDETTE_SENTINELS: this.sentinels.join() } : { VEDETTE_NODES: shardServers.addresses.join() }),
+      ...(shardServers === null
+        ? { VEDETTE_MASTER_NAME: masterName, VEDETTE_SENTINELS: this.sentinels.join() }
+        : { VEDETTE_NODES: shardServers.addresses.join() }),
       VEDETTE_PROXY: formatAddress(this.proxy.address),
       VEDETTE_DIRECTORY: directory,
     };
@@ -97,7 +103,8 @@ class ServeDemonstration implements Demonstration {
 
   readyFields(): object {
     const { names: members, masterName, shardServers } = this.topology;
-    const discovery = shardServers === null ? { masterName, sentinels: this.sentinels } : { nodes: shardServers.addresses };
+    const discovery =
+      shardServers === null ? { masterName, sentinels: this.sentinels } : { nodes: shardServers.addresses };
     return { members, ...discovery, proxy: formatAddress(this.proxy.address) };
   }
 

@@ -11,7 +11,15 @@ import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
 import type { OrderWords } from '../serve/roster.js';
-import { POLL_MS, serverIn, shardsOf, verificationOf, verifyShard, type ReplicaSet, type ShardResult } from './verification.js';
+import {
+  POLL_MS,
+  serverIn,
+  shardsOf,
+  verificationOf,
+  verifyShard,
+  type ReplicaSet,
+  type ShardResult,
+} from './verification.js';
 import { printVerification, progressPrinter } from './verify.js';
 
 const SWITCHOVER_MS = 5000;
@@ -53,7 +61,12 @@ export async function resync(
 }
 
 /** @throws ServeError */
-async function resyncServer(access: MemberAccess, screen: Screen, own: Server, before: ShardResult): Promise<void> {
+async function resyncServer(
+  access: MemberAccess,
+  screen: Screen,
+  own: Server,
+  before: ShardResult,
+): Promise<void> {
   const { name, set } = own;
   const { master, members, hasMajority } = before;
   const problem = members.find((each) => each.name === name)?.problem ?? null;

@@ -55,7 +55,9 @@ export function shardsOf(reports: readonly Report[]): ReplicaSet[] {
   if (report === undefined) throw new ServeError('REFUSED', 'the group is not formed yet');
   return (
     projectionOf(reports)?.layout.shards.map((shard) => ({ names: hostsOf(shard), shard })) ??
-    report.group?.layout?.shards.map(({ members }) => ({ names: members })) ?? [{ names: dataMembers(report.list) }]
+    report.group?.layout?.shards.map(({ members }) => ({ names: members })) ?? [
+      { names: dataMembers(report.list) },
+    ]
   );
 }
 
@@ -65,7 +67,8 @@ export function serverIn({ shard }: ReplicaSet, member: MemberName): MemberName 
 }
 
 function withMemberNames(report: CheckReport, set: ReplicaSet): CheckReport {
-  const memberOf = (server: string): string => set.names.find((name) => serverIn(set, name) === server) ?? server;
+  const memberOf = (server: string): string =>
+    set.names.find((name) => serverIn(set, name) === server) ?? server;
   return {
     ...report,
     members: report.members.map((each) => ({ ...each, name: memberOf(each.name) })),
@@ -92,9 +95,7 @@ export async function verifyAll(
   for (const set of sets) {
     const prefix = sets.length === 1 ? '' : `shard ${shards.length + 1} of ${sets.length}, `;
     shards.push(
-      await verifyShard(access, set, ({ stage, percent }) =>
-        onProgress({ stage: prefix + stage, percent }),
-      ),
+      await verifyShard(access, set, ({ stage, percent }) => onProgress({ stage: prefix + stage, percent })),
     );
   }
   const covered = new Set([...sets.flatMap(({ names }) => names), ...reports.map(({ name }) => name)]);

@@ -71,7 +71,8 @@ export class LocalObserver extends Observer {
       voters: () => new Map(voters.map(({ announced, address }) => [formatAddress(announced), address])),
     });
     if (name === undefined) {
-      for (const node of members) this.logs.set(node, node.logFile === undefined ? null : new LogFollower(platform.disk, node.logFile));
+      for (const node of members)
+        this.logs.set(node, node.logFile === undefined ? null : new LogFollower(platform.disk, node.logFile));
       return;
     }
     this.discovery = new MasterDiscovery(machine, {

@@ -55,7 +55,8 @@ export function clusterTopology(readings: Readings): Topology {
       ...shard(master, replicas, masters),
     };
   });
-  if (groups.some(({ slotCount }) => slotCount !== undefined)) groups.sort((a, b) => compareAddresses(a.name, b.name));
+  if (groups.some(({ slotCount }) => slotCount !== undefined))
+    groups.sort((a, b) => compareAddresses(a.name, b.name));
   const spares = nodes
     .filter(({ id, line }) => !ranges.has(id) && !ranges.has(line.masterId ?? ''))
     .map((server) => ({
@@ -180,11 +181,7 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
   );
 }
 
-function shard(
-  master: Node,
-  nodes: readonly Node[],
-  masters: readonly Node[],
-): Omit<Group, 'name'> {
+function shard(master: Node, nodes: readonly Node[], masters: readonly Node[]): Omit<Group, 'name'> {
   const electsAlone = [master, ...nodes].some(({ info }) => info.get('cluster_shard_elections') === '1');
   const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
   const replicas = nodes.map((replica): Candidate => {

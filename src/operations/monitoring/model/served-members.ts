@@ -131,7 +131,8 @@ export class ServedMembers {
     // The members of a shard stand together, its master first.
     const places = new Map(instances.map(({ address }, index) => [address, index]));
     const placeOf = ({ addresses }: ServedMemberStatus): number => places.get(addresses[0]) ?? places.size;
-    const shardOf = ({ machine, group }: ServedMemberStatus): string => (machine === undefined ? '' : (group ?? ''));
+    const shardOf = ({ machine, group }: ServedMemberStatus): string =>
+      machine === undefined ? '' : (group ?? '');
     return rows.sort((a, b) => compareAddresses(shardOf(a), shardOf(b)) || placeOf(a) - placeOf(b));
   }
 
@@ -154,7 +155,8 @@ export class ServedMembers {
     if (this.hanging.includes(member)) return 'hanging';
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
     if (state !== 'ready' && state !== 'not ready') return state;
-    if (member.isWitness || member.isSpare === true || mainPart?.state === 'up') return state === 'ready' ? 'up' : state;
+    if (member.isWitness || member.isSpare === true || mainPart?.state === 'up')
+      return state === 'ready' ? 'up' : state;
     return mainPart === undefined || mainPart.state === 'down' ? 'not ready' : mainPart.state;
   }
 }

@@ -18,7 +18,9 @@ export function criticalZones(placements: readonly Placement[]): CriticalZone[] 
   if (zones.length < 2) return [];
   return zones.flatMap((zone) => {
     const shards = placements.flatMap(({ size, shard }) =>
-      shard !== undefined && size - shard.zones.filter((each) => each === zone).length < majorityOf(size) ? shard.name : [],
+      shard !== undefined && size - shard.zones.filter((each) => each === zone).length < majorityOf(size)
+        ? shard.name
+        : [],
     );
     return shards.length === 0 ? [] : { zone, shards };
   });

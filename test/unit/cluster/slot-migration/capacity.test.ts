@@ -14,7 +14,13 @@ function filled(policy: string, room: number): ClusterWorld {
   cluster.call('m1', 'EVAL', fill, 1, '{b}');
   cluster.call('m2', 'EVAL', fill, 1, '{c}');
   cluster.advance(500);
-  cluster.call('m2', 'CONFIG', 'SET', 'maxmemory', cluster.service('m2').server.memory.read() + room * KEYS * VALUE_BYTES);
+  cluster.call(
+    'm2',
+    'CONFIG',
+    'SET',
+    'maxmemory',
+    cluster.service('m2').server.memory.read() + room * KEYS * VALUE_BYTES,
+  );
   return cluster;
 }
 
@@ -23,21 +29,26 @@ function migrate(cluster: ClusterWorld): { readonly state: string; readonly mess
   return cluster.cluster('m1').actions.slotMigrations.list[0];
 }
 
-const sizesOf = (cluster: ClusterWorld): unknown[] => ['m1', 'm2', 'r2-1'].map((name) => cluster.call(name, 'DBSIZE'));
+const sizesOf = (cluster: ClusterWorld): unknown[] =>
+  ['m1', 'm2', 'r2-1'].map((name) => cluster.call(name, 'DBSIZE'));
 
-test.each(['volatile-lru', 'allkeys-random', 'noeviction'])('with %s it is undone, and costs the target neither a key nor a write', (policy) => {
-  const cluster = filled(policy, 0.5);
-  const move = migrate(cluster);
-  for (let count = 0; count < 50; count++) expect(cluster.call('m2', 'SETRANGE', '{c}1', 0, 'y')).toBe(VALUE_BYTES);
-  cluster.advance(1000);
-  expect(move).toMatchObject({ state: 'failed', message: expect.stringMatching(/OOM.* \d+ bytes.* \d+$/) });
-  expect(sizesOf(cluster)).toEqual([KEYS, KEYS, KEYS]);
+test.each(['volatile-lru', 'allkeys-random', 'noeviction'])(
+  'with %s it is undone, and costs the target neither a key nor a write',
+  (policy) => {
+    const cluster = filled(policy, 0.5);
+    const move = migrate(cluster);
+    for (let count = 0; count < 50; count++)
+      expect(cluster.call('m2', 'SETRANGE', '{c}1', 0, 'y')).toBe(VALUE_BYTES);
+    cluster.advance(1000);
+    expect(move).toMatchObject({ state: 'failed', message: expect.stringMatching(/OOM.* \d+ bytes.* \d+$/) });
+    expect(sizesOf(cluster)).toEqual([KEYS, KEYS, KEYS]);
 
-  cluster.call('m2', 'CONFIG', 'SET', 'maxmemory', '100mb');
-  migrate(cluster);
-  cluster.advance(1000);
-  expect(sizesOf(cluster)).toEqual([0, 2 * KEYS, 2 * KEYS]);
-});
+    cluster.call('m2', 'CONFIG', 'SET', 'maxmemory', '100mb');
+    migrate(cluster);
+    cluster.advance(1000);
+    expect(sizesOf(cluster)).toEqual([0, 2 * KEYS, 2 * KEYS]);
+  },
+);
 
 test("it yields its memory to the target's clients, and eviction works again afterwards", () => {
   const cluster = filled('allkeys-lru', 1.5);

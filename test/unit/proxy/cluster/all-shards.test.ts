@@ -238,7 +238,12 @@ describe('a script', () => {
 
     it('is taken back exactly, also if other writes follow', () => {
       const before = client.call('DUMP b');
-      const others = ['', "call('DEL', KEYS[1])", "call('EXPIRE', KEYS[1], 5)", "call('XTRIM', KEYS[1], 'MINID', '9999999999999')"];
+      const others = [
+        '',
+        "call('DEL', KEYS[1])",
+        "call('EXPIRE', KEYS[1], 5)",
+        "call('XTRIM', KEYS[1], 'MINID', '9999999999999')",
+      ];
       for (const limits of ['1 ~ 1000', '1 = 1000', '2 = 1001', '600 ~ 9000', '600 ~ 1000']) {
         for (const other of others) {
           const reply = run(`${APPEND} ${other} call('GET', 'a')`, '1', 'b', ...limits.split(' '));

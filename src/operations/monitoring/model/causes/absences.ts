@@ -100,7 +100,8 @@ function absentMembers({ readings, topology }: Scene, served: ServedMembers): Ab
   const { absent } = served;
   return served.all.flatMap((member): Absence[] => {
     const { machine, addresses, parts } = member;
-    const isMachineDown = machine !== undefined && served.all.every((each) => each.machine !== machine || absent.includes(each));
+    const isMachineDown =
+      machine !== undefined && served.all.every((each) => each.machine !== machine || absent.includes(each));
     const name = isMachineDown ? machine : member.name;
     if (!absent.includes(member)) return absentParts(member, served, topology.ports ?? []);
     const problem =

@@ -29,7 +29,9 @@ export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
       reason: `They are running, but ${from} cannot reach ${to}: ${reason}.`,
       command: null,
     }),
-    members: names.flatMap((name) => all.filter((each) => (each.machine ?? each.name) === name).map((each) => each.name)),
+    members: names.flatMap((name) =>
+      all.filter((each) => (each.machine ?? each.name) === name).map((each) => each.name),
+    ),
     commands: [advice('Check the network, the firewalls, and the addresses that their names resolve to.')],
   };
 }

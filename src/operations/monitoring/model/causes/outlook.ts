@@ -79,7 +79,9 @@ function zoneTolerance({ placements = [] }: Scene['readings'], groups: Scene['gr
   const critical = criticalZones(placements).map(({ zone }) => zone);
   if (critical.length > 0) return `, but not of the zone ${critical.join(' or ')}`;
   // Shards that need the votes of other masters also depend on where those are.
-  return survivesAnyZone(placements) && groups.every(({ electors }) => electors === 'servers') ? ' or zone' : '';
+  return survivesAnyZone(placements) && groups.every(({ electors }) => electors === 'servers')
+    ? ' or zone'
+    : '';
 }
 
 function namesOf(groups: Scene['groups'], isCluster: boolean): string {

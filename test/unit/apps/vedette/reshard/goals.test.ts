@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { parseMemberName, type MemberName } from '../../../../../src/member/model/member-list.js';
 import type { Report } from '../../../../../src/member/model/report.js';
-import { expectRolledOut, goalsOfCluster, removesShards } from '../../../../../src/apps/vedette/reshard/goals.js';
+import {
+  expectRolledOut,
+  goalsOfCluster,
+  removesShards,
+} from '../../../../../src/apps/vedette/reshard/goals.js';
 
 const shardOf = (shard: number): MemberName[] =>
   [0, 1, 2].map((index) => parseMemberName(`s${shard}-${index}`));
@@ -38,7 +42,9 @@ test('a rollout removes a shard only if the list lacks its members, even if memb
 test('the shard that leaves is drained while it has a master', () => {
   const goals = goalsOfCluster(cluster(...FOUR).slice(0, 11), listOf(3));
   expect(goals.filter(({ isDraining }) => isDraining)).toMatchObject([{ master: { host: 's3-0' } }]);
-  expect(() => goalsOfCluster(cluster(...FOUR).slice(0, 9), listOf(3))).toThrow('the shard of s3-0 has no master');
+  expect(() => goalsOfCluster(cluster(...FOUR).slice(0, 9), listOf(3))).toThrow(
+    'the shard of s3-0 has no master',
+  );
 });
 
 test('a list that takes the majority of a remaining shard is refused', () => {

@@ -1,6 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isNearlyEven, nextBatches, planMoves, shortagesAfter, slotCountOf } from '../../../../../src/apps/vedette/reshard/slot-plan.js';
+import {
+  isNearlyEven,
+  nextBatches,
+  planMoves,
+  shortagesAfter,
+  slotCountOf,
+} from '../../../../../src/apps/vedette/reshard/slot-plan.js';
 import { SLOT_COUNT } from '../../../../../src/base/resp/key-slot.js';
 import { SEED } from '../../../../support/fixed-seeds.js';
 
@@ -44,7 +50,9 @@ test('a small difference is tolerated, but no slot of a draining shard', () => {
 
 test('a shard lacks memory only if it gains slots, or if its limit shrinks', () => {
   const shrinking = shardsWith([8192], 1, 8200);
-  expect(shortagesAfter(shrinking, planMoves(shrinking))).toEqual([{ name: 's0', neededBytes: 16_484, limitBytes: 8200 }]);
+  expect(shortagesAfter(shrinking, planMoves(shrinking))).toEqual([
+    { name: 's0', neededBytes: 16_484, limitBytes: 8200 },
+  ]);
   expect(shortagesAfter(shrinking, planMoves(shrinking), 17_000)).toEqual([]);
   const full = shardsWith([8192], 2, 8200);
   expect(shortagesAfter(full, [])).toEqual([]);
