@@ -32,6 +32,7 @@ export const LAYERS = {
     ['sentinel-port'],
     ['controllers', 'fitness'],
     ['silence'],
+ ['supervision'],
   ],
   'src/apps': [['vedette-cli', 'topologies'], ['vedette', 'simulator'], ['embedding']],
 };

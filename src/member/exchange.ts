@@ -146,7 +146,8 @@ export class Exchange {
     return { ...answer, report, secret: keyring?.origin === folder.keyring.origin ? null : secret };
   }
 
-  askLeads(name: MemberName, callback: (leads: boolean) => void): void {
+  askLeads(server: MemberName, callback: (leads: boolean) => void): void {
+ const name = memberOfServer(this.context.folder.state.group, server);
     const { platform, network } = this.context.machine;
     const connection = new ClientConnection(
       { timers: platform.timers, network },
@@ -154,7 +155,7 @@ export class Exchange {
     );
     askMember(
       connection,
-      { ...this.request(), sender: null, order: 'prove-lead' },
+      { ...this.request(), sender: null, order: 'prove-lead', subject: server },
       PEER_TIMEOUT_MS,
       (answer) => {
         connection.close();

@@ -95,7 +95,7 @@ export class Forming {
         const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
         const objections = isAloneAndEmpty ? visitors.objections() : null;
         if (objections !== null) return objections;
-        const layout = list.isCluster ? firstLayout(formation.reports) : null;
+        const layout = list.shardCount !== undefined ? firstShardedLayout(formation.reports, list.shardCount) : list.isCluster ? firstLayout(formation.reports) : null;
         const group = { id: machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
         folder.setGroupFileAside();
         folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
@@ -124,6 +124,12 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
   const refuse = (problem: string): never => {
     throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
   };
+  const sharded = shardedLayoutOf(group);
+  if (sharded !== null && !isSharded(list)) refuse(`belongs to a sharded group; give --shards ${shardCountOf(sharded)}`);
+  if (group !== null && sharded === null && isSharded(list))
+    refuse('was set up without --shards. Start a sharded group in other directories, and copy the data with `vedette migrate`.');
+  if (group === null && folder.shardDirectories.length > 0)
+    refuse(`has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`);
   if (group !== null && (group.layout !== null) !== list.isCluster)
     refuse(list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster');
   if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))

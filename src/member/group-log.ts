@@ -1,4 +1,4 @@
-/** Logs what happens to the group: members that go and return, and changes of the master. It warns only where somebody should act. */
+/** Logs what happens to the group: members that go and return, and the time for which clients have waited. It warns only where somebody should act. */
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
@@ -15,22 +15,17 @@ interface Fellow {
 
 export class GroupLog {
   private readonly fellows = new Map<MemberName, Fellow>();
-  private master: MemberName | null = null;
-  private outageSinceMs: number | null = null;
-  private hasWarnedOfOutage = false;
   private pausedMs = 0;
 
   constructor(
     private readonly clock: Clock,
     private readonly log: Logger,
-    private readonly downAfterMs: number,
   ) {}
 
   /** @param pausedMs the whole time that the clients of this member's proxy have waited for masters */
   reconcile(groupView: GroupView, pausedMs: number): void {
     const { own, list } = groupView;
     for (const name of list.names) if (name !== own.name) this.followMember(name, groupView);
-    this.followMaster(groupView);
     if (pausedMs > this.pausedMs)
       this.log.notice(`Commands at this member have waited ${pausedMs - this.pausedMs} ms for a master.`);
     this.pausedMs = pausedMs;
@@ -67,28 +62,5 @@ export class GroupLog {
     }
   }
 
-  private followMaster(groupView: GroupView): void {
-    const { own, shard, list } = groupView;
-    if (shard.members.length === 0) return;
-    const subject = list.isCluster ? 'this shard' : 'the group';
-    const nowMs = this.clock.monotonicMs();
-    const master = shard.isWritable ? (shard.leader?.name ?? null) : null;
-    if (master !== null) {
-      if (master !== this.master || this.hasWarnedOfOutage) {
-        const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
-        this.log.notice(`The master of ${subject} is ${master}${former}.`);
-      }
-      [this.master, this.outageSinceMs, this.hasWarnedOfOutage] = [master, null, false];
-      return;
-    }
-    const limitMs = this.master === null ? WARNING_DELAY_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
-    if (this.hasWarnedOfOutage || nowMs - (this.outageSinceMs ??= nowMs) < limitMs) return;
-    this.hasWarnedOfOutage = true;
-    const sentences = [
-      `This member finds no master of ${subject} that takes writes.`,
-      ...(own.typedNotes ?? []).map(reasonIn),
-      `\`vedette status ${own.name}\` tells the next step.`,
-    ];
-    this.log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
-  }
+  
 }

@@ -1,5 +1,5 @@
 /**
- * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a controller run its parts.
+ * A member of `vedette serve`. It finds the other members, forms or joins their group, and then runs its servers (supervision/).
  *
  * All work happens in {@link Member.reconcile}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
@@ -80,25 +80,18 @@ export class Member {
   private readonly exchange: Exchange;
   private readonly relay: Relay;
   private readonly port: PeerPort;
-  private readonly serverWatch: ServerWatch;
-  private readonly masterWatch: MasterWatch | null;
-  private readonly busyRelay: BusyRelay;
+  private readonly servers: Servers;
   private admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
-  private readonly readiness: Readiness;
   private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
-  private readonly fitness: FitnessController;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
   private phase: Report['phase'] = 'running';
-  private controller: Controller | null = null;
-  /** The keyring whose passwords the parts have. */
-  private appliedKeyring: Keyring | null = null;
   /** Set if the last reconciliation has failed at a file. */
   private folderTrouble: Trouble | null = null;
   /** At the last reconciliation the group was healthy. */
@@ -125,24 +118,21 @@ export class Member {
     this.secretController = new SecretController(platform, this.folder, this.log, schedule);
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
     this.notes = new Notes(schedule, this.log);
-    this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
-    this.readiness = new Readiness(schedule, settings, this.log);
-    this.serverWatch = new ServerWatch(platform, settings, this.log, schedule);
-    this.busyRelay = new BusyRelay(settings);
+    this.groupLog = new GroupLog(platform.clock, this.log);
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.relay = new Relay({
       network,
       users: this.users,
       schedule,
-      groupView: () => this.controller && this.groupView,
+      groupView: () => (this.servers.haveBegun ? this.groupView : null),
       addressOfNode: (id) => this.proxy?.addressOfNode(id),
-      onRequested: () => this.fitness.links.checkNewConnection(),
+      onRequested: () => this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
     });
     this.port = new PeerPort(
       platform.timers,
       (request, reply) => this.exchange.answer(request, reply),
       peerConnections,
-      () => this.controller?.witness ?? null,
+      () => this.servers.single?.controller?.witness ?? null,
       this.relay,
     );
     const owner = this.peersOwner();
@@ -170,25 +160,33 @@ export class Member {
       { machine, settings, runId, folder, users, passwords, ledger, administrator, peers, schedule },
       {
         report: () => this.report,
-        hasParts: () => this.controller !== null,
-        offset: () => this.controller?.server?.view?.shared.offset ?? null,
+        hasParts: () => this.servers.haveBegun,
+        offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
-    const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
-    this.masterWatch =
-      settings.watchesMachines === true ? new MasterWatch({ users, peers, ...context }) : null;
+    const context = { machine, settings, folder, serverFiles: folder, log: this.log, onChange: owner.onChange };
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.cutOff = new CutOff(schedule, peers, settings.downAfterMs, this.log, (error) => this.stop(error));
     this.departure = new Departure(this.folder, this.log);
-    this.fitness = new FitnessController(this.controllerContext(), peers);
+    this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
+      ...context, users, passwords, ledger, administrator, peers, schedule,
+      repair: this.repair,
+      fileUsers: this.exchange.fileUsers,
+      answeredAtMs: (name) => peers.answeredAtMs(name),
+      onFailure: (error) => this.stop(error),
+    });
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
-        createMoveIn: (source) => new MoveIn(this.controllerContext(), source, administrator),
+        createMoveIn: (source) => {
+ const { single } = this.servers;
+ invariant(single !== null, 'a member with --shards follows no source');
+ return new MoveIn(single.context, source, single.access);
+},
         onConflict: (error) => this.stop(error),
       },
     );
@@ -196,7 +194,7 @@ export class Member {
   }
 
   get isReady(): boolean {
-    return this.readiness.isReady;
+    return this.phase === 'running' && this.servers.isReady;
   }
 
   /** The others do not list this member, and may still need its vote. */
@@ -207,13 +205,6 @@ export class Member {
   get report(): Report {
     const { settings, folder } = this;
     const { state } = folder;
-    const isWitness = settings.list.witnesses.includes(settings.self);
-    const view = this.controller?.server?.view ?? undefined;
-    const parts = this.controller?.describe() ?? {
-      hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
-      server: null,
-      sentinel: null,
-    };
     return {
       name: settings.self,
       id: state.id,
@@ -223,10 +214,6 @@ export class Member {
       formerName: state.name === settings.self ? state.formerName : state.name,
       reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
       addresses: this.addresses.shared,
-      trouble: this.trouble,
-      hasFailingDisk: this.repair.hasFailingDisk,
-      isFsyncOverdue: this.repair.isFsyncOverdue || undefined,
-      hasDamagedFiles: this.repair.isDamaged,
       zone: settings.zone,
       machine: settings.machineName,
       shardLabel: settings.shardLabel,
@@ -235,22 +222,18 @@ export class Member {
       hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
       passwordHashes: this.passwords.ownHashes,
       phase:
-        this.phase === 'running' && state.group !== null && this.controller === null ? 'retired' : this.phase,
-      isReady: this.isReady,
+        this.phase === 'running' && state.group !== null && !this.servers.haveBegun ? 'retired' : this.phase,
       isLeaving: this.isLeaving,
       notes: this.notes.texts,
       typedNotes: this.notes.all,
       access: this.accessReport,
       changedSettings: this.ledger.changedSettings,
       hasObserverUser: true,
-      silenceLimitMs: this.masterWatch?.limitMs,
       backup: this.backup,
       slowLogSerial: this.exchange.slowLog.serial || undefined,
-      fitness: this.fitness.report,
-      overload: view && (this.serverWatch.overload ?? queueOverloadIn(view.info)),
-      ...this.serverWatch.report,
-      ...parts,
-      hasData: parts.hasData && !this.repair.isDamaged,
+      ...this.servers.describe(this.phase === 'running'),
+ isReady: this.isReady,
+ trouble: this.trouble,
     };
   }
 
@@ -260,7 +243,7 @@ export class Member {
     return {
       ledger: this.ledger.digest,
       keyring: stampOf(hash, keyring),
-      appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
+      appliedKeyring: this.servers.appliedKeyring && stampOf(hash, this.servers.appliedKeyring),
       isChangingSecret: keyring.step !== 'settled',
       hasOldPassword: this.passwords.hasGivenUpPassword,
       arePasswordsDisputed: this.passwords.areDisputed,
@@ -293,12 +276,12 @@ export class Member {
   }
 
   get proxy(): Proxy | null {
-    return this.controller?.proxy ?? null;
+    return this.servers.proxy;
   }
 
   /** Null while the member takes no part in a group, because it may lack the secret. */
   get observerLogin(): Credentials | null {
-    return this.controller && this.users.loginOf('observer');
+    return this.servers.haveBegun ? this.users.loginOf('observer') : null;
   }
 
   /** The SHA-256 of each password that clients may use. */
@@ -337,24 +320,19 @@ export class Member {
   stop(error: ServeError | null = null): void {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
-    this.readiness.isReady = false;
     this.forming.close();
-    this.fitness.close();
     this.publish();
     const finish = (): void => {
       this.listener?.close();
       this.ticker?.cancel();
       this.port.close();
-      this.masterWatch?.close();
+      this.servers.close();
       this.admitter.close();
-      this.administrator.close();
       this.schedule.close();
       this.peers.watch([]);
       this.ledger.close(() => this.onEnd(error));
     };
-    const parts = this.controller ?? this.forming.moveIn;
-    if (parts === null) finish();
-    else parts.stop(finish);
+    (this.forming.moveIn ?? this.servers).stop(finish);
   }
 
   private peersOwner(): PeersOwner {
@@ -380,7 +358,8 @@ export class Member {
     settings.list = settings.presentList?.() ?? settings.list;
     this.work();
     this.publish();
-    if (!this.isSettled || this.serverWatch.isUnsettled || this.administrator.hasWork)
+    const isAnySlow = this.servers.supervisors.some(({ serverWatch }) => serverWatch.isUnsettled);
+ if (!this.isSettled || isAnySlow || this.administrator.hasWork)
       schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
   }
 
@@ -397,28 +376,28 @@ export class Member {
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
     this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
-      if (this.serverWatch.readPulse()) this.schedule.onEvent();
+      for (const { serverWatch } of this.servers.supervisors) if (serverWatch.readPulse()) this.schedule.onEvent();
       if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
 
   private heartbeat(): void {
-    const { settings, controller } = this;
+    const { settings } = this;
+ const { supervisors } = this.servers;
     this.peers.heartbeat();
     this.admitter.ownPlaces.heartbeat();
-    (controller ?? this.forming.moveIn?.server)?.heartbeat();
-    if (controller !== null && this.phase === 'running') this.repair.check.reconcile(false);
-    if (controller !== null)
-      this.fitness.heartbeat(this.isSettled && (this.proxy?.counters.clients ?? 0) === 0);
+    this.forming.moveIn?.server.heartbeat();
+ const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
+ for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     // Files and measurements change without an event.
-    this.schedule.sample([settings.passwords(), settings.presentList?.(), this.fitness.report]);
+    this.schedule.sample([settings.passwords(), settings.presentList?.(), supervisors.map(({ fitness }) => fitness.report)]);
   }
 
   private work(): void {
-    this.exchange.slowLog.takeOwn(this.controller?.server?.view?.slowLog ?? null);
+    for (const { server, name } of this.servers.supervisors) this.exchange.slowLog.takeOwn(server?.view?.slowLog ?? null, name);
     this.administer();
     if (this.phase === 'stopping') return;
-    this.watchServer();
+    this.servers.watch(this.report, this.otherReports);
     const { group } = this.folder.state;
     this.folderTrouble = null;
     try {
@@ -439,29 +418,12 @@ export class Member {
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    this.administrator.attach(this.controller?.server ?? this.forming.moveIn?.server ?? null);
-    const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
-    if (groupView !== null) this.masterWatch?.reconcile(groupView, this.controller);
-    if (groupView !== null) this.controller?.followLeader?.(groupView);
-    // The server's clock must be right before the administrator lets it serve.
-    if (groupView !== null && this.controller !== null)
-      this.fitness.clock.reconcile(groupView, this.controller.server);
-    this.administrator.reconcile(groupView);
-  }
-
-  private watchServer(): void {
-    const { report, otherReports } = this;
-    const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
-    const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
-    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
-    this.serverWatch.reconcile(report.server, mates);
-    const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
-    tellSlowServers(this.proxy, slowServersIn(all));
-    const server = this.controller?.server ?? null;
-    if (server === null) return;
-    this.busyRelay.relayHeartbeats(server, fellows);
-    this.busyRelay.sendLimits(server, all, mates);
-    this.busyRelay.interruptIf(this.serverWatch.isOverdue, server);
+    for (const { access, server } of this.servers.supervisors) access.attach(server ?? this.forming.moveIn?.server ?? null);
+ this.groupView = group && new GroupView(this.report, group, this.peers.contacts);
+ const views = this.groupView && new ServerViews(this.groupView);
+ // A server's clock must be right before the administrator lets it serve.
+ if (views !== null) for (const { supervisor, view } of this.servers.placedIn(views)) supervisor.followMaster(view);
+ this.administrator.reconcile(views);
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
@@ -484,61 +446,31 @@ export class Member {
   }
 
   private keep(group: Group): void {
-    const { settings, controller, admitter, repair } = this;
+    const { settings, servers, admitter } = this;
     const groupView = new GroupView(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
     this.peers.watch([...namesToAsk(groupView), ...formerNames, ...this.departure.successors]);
     if (this.phase === 'retired') return;
     if (groupView.isStranger) return this.stop(this.strangerError());
     const isBehind = this.secretController.adopt(groupView.contacts);
-    if (controller === null) return isBehind ? undefined : this.begin(groupView);
-    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw(controller);
+    if (!servers.haveBegun) return isBehind ? undefined : this.begin(groupView);
+    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw();
     this.passwords.learn(groupView);
     this.users.notePasswords(this.passwords.acceptedHashes);
-    const condition = controller.reconcile(groupView);
-    if (condition.hasLogins) this.noteLogins(groupView);
-    this.secretController.reconcile(groupView);
-    this.isSettled = condition.works && groupView.health === 'healthy';
-    repair.reconcile(groupView, controller.server, controller.hasAllParts);
-    this.tell([
-      ...condition.notes,
-      ...this.fitness.reconcile(groupView, controller.server),
-      ...this.relay.notes,
-      ...this.fitness.clock.notes,
-      ...admitter.notes,
+    const { proxy } = servers;
+ const notes = servers.reconcile(groupView);
+ this.secretController.reconcile(groupView);
+ this.isSettled = servers.work('every') && groupView.health === 'healthy';
+ this.tell([...notes, ...this.relay.notes, ...admitter.notes,
       ...disagreements(groupView),
       ...this.exchange.visitors.notes(groupView),
     ]);
-    this.groupLog.reconcile(groupView, controller.proxy?.counters.pausedMs ?? 0);
-    if (settings.refusesWhenCutOff === true && controller.proxy !== null)
-      this.cutOff.reconcile(groupView, condition.works, controller.proxy);
-    this.readiness.judge(groupView, condition, {
-      hasAllParts: controller.hasAllParts && !repair.hasFailingDisk && controller.proxy?.isRefusing !== true,
-      isGateClosed: this.administrator.isGateClosed,
-    });
-    if (this.departure.reconcile(groupView, controller)) this.withdraw(controller);
+    this.groupLog.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
+ if (settings.refusesWhenCutOff === true && proxy !== null) this.cutOff.reconcile(groupView, servers.work('some'), proxy);
+ if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
-  /** A replica's link outlasts its password. */
-  private noteLogins(groupView: GroupView): void {
-    const {
-      appliedKeyring: former,
-      folder: { keyring },
-    } = this;
-    this.appliedKeyring = keyring;
-    if (
-      former === null ||
-      keyring.step !== 'settled' ||
-      (former.step === 'settled' && former.secret === keyring.secret)
-    )
-      return;
-    const kind = groupView.list.isCluster ? 'clients' : 'server';
-    this.administrator.keepOnlyReplicas(
-      membersIn(groupView).map((name) => formatAddress(addressOf(name, kind))),
-    );
-  }
-
-  /** Makes the controller, when the member is admitted. */
+  /** Starts the parts, when the member is admitted. */
   private begin(groupView: GroupView): void {
     const { folder, settings, admitter } = this;
     if (this.departure.holdsBack(groupView)) return;
@@ -563,14 +495,13 @@ export class Member {
     if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
       return folder.save({ group: { ...groupView.group, size } }, this.schedule.onEvent);
     if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, this.schedule.onEvent);
-    this.passwords.learn(groupView);
+    // A server that the group has removed meanwhile must not start.
+ if (this.servers.layouts?.adopt(groupView) === true) return;
+this.passwords.learn(groupView);
     this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
-    this.controller = settings.list.isCluster
-      ? new ClusterController(this.controllerContext())
-      : new GroupController(this.controllerContext());
-    if (this.proxy !== null) this.proxy.onRouteChange = this.schedule.onEvent;
+    this.servers.begin(groupView.group);
     this.schedule.onEvent();
   }
 
@@ -589,41 +520,14 @@ export class Member {
   }
 
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
-  private withdraw(controller: Controller): void {
+  private withdraw(): void {
     this.phase = 'retired';
-    this.fitness.suspend();
-    this.readiness.isReady = false;
     this.tell([]);
-    controller.stop(() => {
+    this.servers.stop(() => {
       if (this.phase !== 'retired') return;
-      this.controller = null;
+      this.servers.reset();
       this.phase = 'running';
     });
-  }
-
-  private controllerContext(): ControllerContext {
-    const { machine, settings, folder, log, passwords, users, ledger } = this;
-    return {
-      machine,
-      settings,
-      folder,
-      log,
-      users,
-      ledger,
-      fileUsers: this.exchange.fileUsers,
-      serverWatch: this.serverWatch,
-      schedule: this.schedule,
-      // ACL LIST shows hashes, and that of the password is enough to join the group.
-      configurationFacts: () => ({
-        settings,
-        users,
-        passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
-      }),
-      answeredAtMs: (name) => this.peers.answeredAtMs(name),
-      mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && this.repair.mayStart()),
-      onChange: this.schedule.onEvent,
-      onFailure: (error) => this.stop(error),
-    };
   }
 
   private takeOrder(order: Order, subject: string, done: OrderDone): void {
@@ -634,9 +538,9 @@ export class Member {
   }
 
   private orderContext(): OrderContext {
-    const { report, controller, log, folder, ledger, peers, administrator, secretController, admitter } =
+    const { report, servers, log, folder, ledger, peers, administrator, secretController, admitter } =
       this;
-    const state = { report, controller, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
+    const state = { report, servers, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
     return { ...state, log, folder, ledger, peers, administrator, secretController, admitter };
   }
 }
@@ -646,7 +550,8 @@ function namesToAsk({ own, group, others }: GroupView): MemberName[] {
   const listed = others.filter(({ name }) => own.list.names.includes(name));
   const names = [
     ...[own, ...listed].flatMap(({ list }) => list.names),
-    ...(group.layout?.shards.flatMap(({ members }) => members) ?? []),
+    ...hostsIn(group.layout),
+ ...(shardedLayoutOf(group)?.machines ?? []),
     ...(own.sentinel === null ? [] : [own.sentinel.master]),
     // A member that leaves stays known until it has retired.
     ...others.map(({ name }) => name),

@@ -41,7 +41,7 @@ export class MoveIn {
   constructor(
     private readonly context: ControllerContext,
     private readonly source: Source,
-    private readonly administrator: Administrator,
+    private readonly access: ServerAccess,
   ) {
     this.server = new ServerProcess(context);
   }
@@ -161,7 +161,7 @@ export class MoveIn {
     onFailure: Done,
     then: (access: SourceAccess) => void,
   ): void {
-    const { link } = this.administrator;
+    const { link } = this.access;
     if (link === null) return onFailure('the server of this member does not run');
     link.check(assignments, (problems) => {
       if (!problems) return onFailure('the server of this member does not answer');

@@ -20,7 +20,7 @@ import type { Order, OrderDone } from './peers/protocol.js';
 export interface OrderContext {
   readonly report: Report;
   readonly isRunning: boolean;
-  readonly controller: Controller | null;
+  readonly servers: Servers;
   readonly moveIn: MoveIn | null;
   readonly log: Logger;
   readonly folder: Folder;
@@ -32,32 +32,32 @@ export interface OrderContext {
 }
 
 export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
-  const { report, controller, folder, peers, administrator } = context;
-  if (order === 'prove-lead') return proveLead(administrator, done);
+  const { report, servers, folder, peers, administrator } = context;
+  if (order === 'prove-lead') return proveLead(administrator.linkTo(isMemberName(subject) ? subject : report.name), done);
   if (order === 'list-changes') {
     const { changes, files } = context.ledger;
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`The operator orders ${order}.`);
-  if (!context.isRunning || folder.pending !== null)
+  if (order === 'change-layout' || order === 'finish-layout') return changeLayout(context, order, subject, done);
+if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has ended; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
   switch (order) {
     case 'revert':
     case 'rotate-secret':
-      if (controller === null || groupView === null) return done('this member takes no part in a group');
+      if (!servers.haveBegun || groupView === null) return done('this member takes no part in a group');
       return order === 'revert'
         ? administrator.revert(groupView, subject, done)
         : context.secretController.rotate(groupView, done);
     case 'separate':
-      if (controller !== null || groupView === null) return done('this member is no copy');
+      if (servers.haveBegun || groupView === null) return done('this member is no copy');
       return done(context.admitter.separateByOrder(groupView));
     case 'accept-loss': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
-      if (controller === null || groupView === null) return done('this member has no group yet');
+      if (!servers.haveBegun || groupView === null) return done('this member has no group yet');
       if (!groupView.hasAskedAll) return done('this member has not asked all others yet; try again');
-      const objection = objectionToLoss(report, peers.reports);
-      return objection === null ? controller.acceptLoss(groupView, done) : done(objection);
+      return acceptLoss(context, groupView, subject, done);
     }
     case 'inspect-source':
     case 'take-over':
@@ -66,7 +66,31 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
   }
 }
 
-function proveLead({ link }: Administrator, done: OrderDone): void {
+function changeLayout({ servers, isRunning }: OrderContext, order: Order, subject: string, done: OrderDone): void {
+  const { layouts } = servers;
+  if (layouts === null) return done('this group was set up without --shards');
+  if (!isRunning || !servers.haveBegun) return done('this member takes no part in a group; try again');
+  if (order === 'finish-layout') return layouts.request((_, layout) => decideFinish(layout), done);
+  const request = parseJson(subject, layoutRequestShape);
+  if (request === null) return done('the requested layout is not valid');
+  layouts.request((groupView, layout) => decideChange(groupView, layout, request), done);
+}
+
+/** @param subject the server; it may be empty if the member has only one */
+function acceptLoss({ servers, peers }: OrderContext, groupView: GroupView, subject: string, done: OrderDone): void {
+  const placed = servers
+    .placedIn(new ServerViews(groupView))
+    .find(({ supervisor }) => supervisor === servers.single || supervisor.name === subject);
+  const controller = placed?.supervisor.controller;
+  if (!placed || !controller) return done('this member has no server of that shard');
+  const { own } = placed.view;
+  const others = peers.reports.flatMap((report) => projectionIn(groupView.group)?.reportsOf(report) ?? report);
+  const objection = own.trouble === undefined ? objectionToLoss(own, others) : sentenceOf(own.trouble);
+  if (objection === null) controller.acceptLoss(placed.view, done);
+  else done(objection);
+}
+
+function proveLead(link: ServerLink | null, done: OrderDone): void {
   if (link === null) return done('this member has no server');
   link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
 }

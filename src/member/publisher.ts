@@ -24,26 +24,16 @@ export class Publisher {
    * @param answerState all else that the answers to members depend on
    */
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
-    const { server, backup, notes, typedNotes, reachedRuns, addresses, fitness, silenceLimitMs, ...rest } =
-      report;
-    const failedLinks = fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state]));
+    const { backup, notes, reachedRuns, addresses, servers, ...rest } = report;
     const urgent = [
-      failedLinks,
       // The ledger's digest covers the contents of the files, which can be long.
-      { ...rest, access: { ...rest.access, files: rest.access?.files?.length } },
-      server && { ...server, offset: 0 },
+      { ...urgentPartOf(rest), access: { ...rest.access, files: rest.access?.files?.length } },
+      servers?.map(urgentPartOf),
       backup && { ...backup, newestMs: 0 },
     ];
     // These change often, or at all members together.
     const batched = JSON.stringify([
-      backup,
-      notes,
-      typedNotes,
-      reachedRuns,
-      addresses,
-      fitness,
-      silenceLimitMs,
-    ]);
+      backup, notes, reachedRuns, addresses, [report, ...(servers ?? [])].map(({ typedNotes, fitness, silenceLimitMs }) => [typedNotes, fitness, silenceLimitMs])]);
     const isRevised =
       this.hasChanged('urgent', urgent) ||
       (batched !== this.published.get('batched') &&
@@ -55,8 +45,8 @@ export class Publisher {
     }
     if (this.hasChanged('answers', [this.revisions.report, access, answerState])) this.push('report');
 
-    const forProxies = [report.list, report.group?.id, addresses];
-    if (this.hasChanged('proxy report', forProxies)) this.proxyReport = report;
+    const forProxies = [report.list, report.group?.id, shardedLayoutOf(report.group)?.version, addresses];
+    if (this.hasChanged('proxy report', forProxies)) this.proxyReport = { ...report, servers: undefined };
     if (this.hasChanged('routing', [routing, forProxies, access])) {
       this.routing = routing;
       this.revisions.routing++;
@@ -71,4 +61,15 @@ export class Publisher {
     this.published.set(subject, text);
     return true;
   }
+}
+
+function urgentPartOf(report: ServerReport): object {
+  const { server, fitness } = report;
+  return {
+    ...report,
+    server: server && { ...server, offset: 0 },
+    fitness: fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state])),
+    typedNotes: undefined,
+    silenceLimitMs: undefined,
+  };
 }

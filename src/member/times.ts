@@ -141,6 +141,8 @@ export const CRASH_WINDOW_MS = 60_000;
 export const CRASH_BACKOFF_MS = 200;
 /** The progress of a load or a full resynchronization is logged this often. */
 export const PROGRESS_LOG_MS = 5000;
+/** A rewrite or a full resynchronization holds up those of the machine's other shards for at most this time. */
+export const HEAVY_WORK_TURN_MS = 120_000;
 /** A command stays in quarantine for at least this time. */
 export const MIN_QUARANTINE_MS = 60_000;
 /** A server needs this time at most to hand over and to wait for its replicas. */

@@ -94,6 +94,6 @@ export class SecretController {
 /** The members of a shard that is leaving still have data to hand over. */
 export function membersIn({ list, group }: Pick<GroupView, 'list' | 'group'>): MemberName[] {
   return [
-    ...new Set([...list.names, ...(group.layout?.shards.flatMap(({ members }) => members) ?? [])]),
+    ...new Set([...list.names, ...hostsIn(group.layout)]),
   ].sort();
 }

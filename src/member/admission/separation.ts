@@ -36,12 +36,24 @@ export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionF
 
 export function renamedGroup(group: Group, rename: Renaming): Group {
   const { founder, layout } = group;
+  const sharded = shardedLayoutOf(group);
+  if (sharded !== null) return { ...group, founder: rename(founder), layout: renamedLayout(sharded, rename) };
   const shards = layout?.shards.map(({ members }) => ({ members: members.map(rename) })) ?? [];
   return { ...group, founder: rename(founder), layout: layout && { ...layout, shards } };
 }
 
+function renamedLayout(layout: ShardedLayout, rename: Renaming): ShardedLayout {
+  const shards = layout.shards.map((shard) => ({
+    ...shard,
+    members: shard.members.map(rename),
+    target: shard.target.map(rename),
+    leaving: shard.leaving && rename(shard.leaving),
+  }));
+  return { ...layout, shards, machines: layout.machines.map(rename) };
+}
+
 /** A second call changes nothing, so a crash in between does no harm. @throws the system's error */
-export function forgetOriginal(folder: Folder, rename: Renaming): void {
+export function forgetOriginal(folder: ServerFiles, rename: Renaming): void {
   for (const kind of ['server', 'sentinel'] as const) {
     const lines = folder
       .savedConfig(kind)

@@ -126,7 +126,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
       ...master,
     ];
   }
-  const { host } = addressOf(settings.self, 'clients');
+  const { host, port } = addressOf(settings.self, 'clients');
   const announcedIp = isNumericAddress(host)
     ? host
     : isWildcard(settings.bindHost) || mayBeBehindNat(settings)
@@ -135,7 +135,8 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   return [
     'cluster-enabled yes',
     'cluster-shard-elections yes',
-    'databases 1',
+    ...(settings.shardName === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
+'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,
     'cluster-down-when-refused yes',

@@ -32,12 +32,22 @@ class GroupProxy extends Proxy {
 export function startGroupProxy(
   machine: ProxyMachine,
   settings: MemberSettings,
+  group: Group,
   users: Users,
   onFailure: (error: ServeError) => void,
 ): Proxy {
   const proxy = createGroupProxy(machine, settings, settings.self, users, 'member');
+  if (isSharded(settings.list)) proxy.useCluster(clusterSeeds(settings.list, group));
   proxy.start(failuresTo(onFailure));
   return proxy;
+}
+
+/** The nodes that a proxy asks for the others. Two on each machine, so that it starts while any one shard is down. */
+export function clusterSeeds({ names }: MemberList, group: Group): HostAndPort[] {
+  const layout = shardedLayoutOf(group);
+  const serversOf = (name: MemberName): MemberName[] =>
+    layout?.shards.flatMap(({ members, number }) => (members.includes(name) ? serverName(name, number) : [])) ?? [name];
+  return (layout === null ? names : hostsIn(layout)).flatMap((name) => serversOf(name).slice(0, 2)).map((name) => addressOf(name, 'clients'));
 }
 
 /** The callback for the opening of a proxy's ports. */
@@ -83,7 +93,7 @@ export function createGroupProxy(
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
       host: bindHost,
-      port: addressOf(self, owner === 'member' && list.isCluster ? 'proxy' : 'clients').port,
+      port: addressOf(self, owner === 'member' ? proxyPortOf(list) : 'clients').port,
       masterUsername: username,
       masterPassword: password,
       sentinelUsername: username,

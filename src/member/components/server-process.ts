@@ -42,12 +42,15 @@ export interface PartContext {
   readonly settings: MemberSettings;
   readonly users: Users;
   readonly folder: Folder;
+ readonly serverFiles: ServerFiles;
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
   readonly schedule: Deadlines;
   /** False while the server's files are damaged or its disk fails. */
   mayStart(): boolean;
-  onChange(): void;
+ /** The cores that all servers of the member have used lately. */
+ usedCores(): number;
+ readonly onChange: () => void;
   readonly onFailure: (error: ServeError) => void;
 }
 
@@ -138,16 +141,16 @@ export class ServerProcess {
   }
 
   start(lines: readonly string[]): void {
-    const { folder, machine } = this.context;
+    const { serverFiles, machine } = this.context;
     const stopCallbacks: (() => void)[] = [];
     this.state = { kind: 'writing', stopCallbacks };
     this.noteLogins();
-    folder.writeConfig('server', lines, (error) => {
+    serverFiles.writeConfig('server', lines, (error) => {
       if (stopCallbacks.length > 0) return this.onExit('');
       if (error !== null)
-        return this.onExit(`cannot write ${folder.configPath('server')}: ${systemErrorText(error)}`);
+        return this.onExit(`cannot write ${serverFiles.configPath('server')}: ${systemErrorText(error)}`);
       this.context.serverWatch.prepare();
-      const process = machine.startProcess('server', folder.configPath('server'), (how) => this.onExit(how));
+      const process = machine.startProcess('server', serverFiles.configPath('server'), (how) => this.onExit(how));
       this.state = { kind: 'running', process };
       this.run = ++this.starts;
       this.context.serverWatch.onStarted(process);

@@ -1,4 +1,4 @@
-/** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
+/** Keeps one node of a cluster in touch with the others, and in its shard of the layout. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
@@ -18,21 +18,27 @@ import { FAILBACK_DELAY_MS, PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
 import type { Condition, Controller, ControllerContext } from './controller.js';
 import { keepLogins } from './logins.js';
 
+/** What differs between the node of a `--cluster` member and the server of one of a member's shards. */
+export interface NodePlacement {
+  /** The node has had slots, or has followed a master. */
+  readonly wasPlaced: boolean;
+  notePlaced(): void;
+  /** Whether the node may begin to copy this master now. */
+  mayCopy(master: Report): boolean;
+  /** Makes the node the master where the layout asks for that. */
+  reconcile(groupView: GroupView, server: ServerProcess): Note[];
+}
+
 export class ClusterController implements Controller {
-  readonly proxy: Proxy;
   readonly witness = null;
   readonly server: ServerProcess;
-  private readonly conditions: ConditionTimer<'out' | 'uneven' | 'ghosts'>;
+  private readonly conditions: ConditionTimer<'out'  | 'ghosts'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
-  constructor(private readonly context: ControllerContext) {
+  constructor(private readonly context: ControllerContext, private readonly placement: NodePlacement) {
     this.readFolder();
     this.server = new ServerProcess(context);
-    const { machine, settings, users, log } = context;
-    // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
-    const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
-    this.proxy = startGroupProxy(machine, settings, users, onFailure);
     this.conditions = new ConditionTimer(context.schedule);
   }
 
@@ -52,8 +58,9 @@ export class ClusterController implements Controller {
 
   reconcile(groupView: GroupView): Condition {
     const { server, context, conditions } = this;
-    const { own, list } = groupView;
-    const layout = this.keepLayout(groupView);
+    const { own } = groupView;
+ const { layout } = groupView.group;
+ const placementNotes = this.placement.reconcile(groupView, server);
     const shard = shardOf(layout, own.name);
     const mates = shard?.members.flatMap((name) => groupView.reportOf(name) ?? []) ?? [];
     const { view } = server;
@@ -64,17 +71,15 @@ export class ClusterController implements Controller {
     const isOnlyLoss = mates.filter(({ hasData }) => hasData).length + 1 >= (shard?.members.length ?? 0);
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
-      context.folder.hasNodesFile || (groupView.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
+      context.serverFiles.hasNodesFile || (groupView.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
     if (server.rest !== null && mayStart) {
       this.readFolder();
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
-    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(groupView, layout, shard);
     if (view !== null) {
       this.meet(groupView, view.nodes);
       this.forgetGhosts(groupView, view);
       if (layout !== null && shard !== undefined) this.takePlace(groupView, layout, shard, view);
-      if (conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS)) this.takeShardBack();
     }
 
     const isSpare = shard === undefined;
@@ -87,18 +92,8 @@ export class ClusterController implements Controller {
       ...(isStuck && !mayStart
         ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
-      ...this.rebalancingNotes(groupView, layout, shard),
-      ...(isUneven ? [unevenSpreadNote(own.name)] : []),
-      ...(isSpare && groupView.agreementOn(list) !== null
-        ? [
-            {
-              kind: 'information',
-              text: `${own.name} is a spare, because a new shard needs three${own.shardLabel === '' ? '' : ' with the same --shard'}.`,
-            } as const,
-          ]
-        : []),
-    ];
-    const hasLogins = keepLogins(server, 'node', context);
+      ...placementNotes];
+const hasLogins = keepLogins(server, 'node', context);
     return { works, isAcknowledged, hasLogins, notes };
   }
 
@@ -108,34 +103,12 @@ export class ClusterController implements Controller {
   }
 
   stop(callback: () => void): void {
-    this.server.stop(() => this.proxy.stop(callback));
+    this.server.stop(callback);
   }
 
   private readFolder(): void {
-    const { folder } = this.context;
-    this.hasData = folder.state.wasPlaced && folder.hasNodesFile && folder.hasLog;
-  }
-
-  /** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
-  private keepLayout(groupView: GroupView): Layout | null {
-    const { own, group, list } = groupView;
-    const { folder, log } = this.context;
-    const layouts = groupView.all.flatMap((report) => report.group?.layout ?? []);
-    let next = layouts.reduce((a, b) => (b.version > a.version ? b : a));
-    const agreed = groupView.agreementOn(list);
-    const nodes = this.server.view?.nodes;
-    if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
-      next = nextLayout(next, list.names, zonesIn(groupView.all), labelsIn(groupView.all), (shard) =>
-        isDrained(groupView, shard, nodes),
-      );
-    }
-    if (next.version > (group.layout?.version ?? 0)) {
-      const shards = next.shards.map(({ members }) => members.join(' '));
-      folder.save({ group: { ...group, layout: next } }, () =>
-        log.notice(`The shards are: ${shards.join('; ')}.`),
-      );
-    }
-    return group.layout;
+    const { serverFiles } = this.context;
+ this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
   }
 
   private meet(groupView: GroupView, nodes: readonly NodeView[]): void {
@@ -143,10 +116,11 @@ export class ClusterController implements Controller {
       if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
       const { host, port } = addressOf(name, 'clients');
       const { network, platform } = this.context.machine;
+ const ports = this.context.settings.shardName === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
       network.resolve(host, (error, first, _isLastKnown, all) => {
         // The node may listen on only one of its addresses, so the attempts differ.
         const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
-        if (error === null) this.server.order(['CLUSTER', 'MEET', address, String(port)]);
+        if (error === null) this.server.order(['CLUSTER', 'MEET', address, ...ports.map(String)]);
       });
     }
   }
@@ -175,16 +149,15 @@ export class ClusterController implements Controller {
 
   private takePlace(groupView: GroupView, layout: Layout, shard: Shard, view: OwnServer): void {
     const { nodes } = view;
-    const { server, context } = this;
-    const { folder } = context;
+    const { server, placement } = this;
     const { own } = groupView;
     // A replica sends the desired membership in the handshake, so this comes before it follows a master.
     const desired = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
     server.ensure('membership', ['CONFIG', 'SET', ...desired]);
     const index = layout.firstOwners.indexOf(own.id);
-    if (!folder.state.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
-      folder.save({ wasPlaced: true, isFounding: false }, () => undefined);
-    } else if (!folder.state.wasPlaced && index >= 0) {
+    if (!placement.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
+      placement.notePlaced();
+    } else if (!placement.wasPlaced && index >= 0) {
       const range = firstSlots(index, layout.firstOwners.length).map(String);
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
@@ -196,30 +169,10 @@ export class ClusterController implements Controller {
     if (head === own && ownMaster !== null && this.isDue('detach')) {
       // No failover replaces a master without slots, and a replica of another shard has to leave it.
       server.order(['CLUSTER', 'RESET', 'SOFT']);
-    } else if (head !== own && headId !== undefined && headId !== ownMaster) {
+    } else if (head !== null && head !== own && headId !== undefined && headId !== ownMaster) {
       const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
-      if (isKnown && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
+      if (isKnown && placement.mayCopy(head) && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
     }
-  }
-
-  private takeShardBack(): void {
-    this.context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
-    this.server.order(['CLUSTER', 'FAILOVER']);
-  }
-
-  private rebalancingNotes(groupView: GroupView, layout: Layout | null, shard: Shard | undefined): Note[] {
-    const { own } = groupView;
-    if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
-      return [];
-    const { list, name } = groupView.successors?.[0] ?? own;
-    const command = `vedette group rebalance ${name}`;
-    if (leavingShards(layout, list.names).includes(shard))
-      return isOwner(own)
-        ? [{ ...waiting(`The shard of ${own.name} leaves the cluster.`, 'To move its slots away:'), command }]
-        : [];
-    return isOwner(own)
-      ? []
-      : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
   }
 
   private isDue(subject: string): boolean {
@@ -240,17 +193,3 @@ function knows(nodes: readonly NodeView[], id: string | undefined): boolean {
   return nodes.some((node) => node.id === id && node.isConnected);
 }
 
-/** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
-function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
-  const isInShard = (name: MemberName): boolean => shard.members.includes(name);
-  const otherIds = groupView.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
-  return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
-}
-
-function unevenSpreadNote(name: MemberName): Note {
-  return {
-    kind: 'information',
-    text: 'The masters are spread unevenly.',
-    detail: `The loss of one zone may stop the cluster until ${name} has taken its shard back.`,
-  };
-}

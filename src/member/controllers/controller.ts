@@ -13,7 +13,9 @@ import type { Witness } from './witness.js';
 export interface ControllerContext extends PartContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
-  configurationFacts(): ConfigurationFacts;
+  /** Null for a witness. */
+ proxy(): Proxy | null;
+configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
 }
 
@@ -31,8 +33,6 @@ export interface Condition {
 export interface Controller {
   /** Null for a witness. */
   readonly server: ServerProcess | null;
-  /** Null for a witness. */
-  readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
@@ -45,6 +45,8 @@ export interface Controller {
   reconcile(groupView: GroupView): Condition;
   /** Makes this member's data the group's. The callback gets the reason against it, or null. */
   acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void;
-  /** Ends the parts in their order. The master hands over first. */
-  stop(callback: () => void): void;
+  /** Ends the server. A master hands over first. */
+ stop(callback: () => void): void;
+ /** Ends the rest, after the proxy has stopped. */
+ close?(): void;
 }

@@ -18,7 +18,7 @@ export class Departure {
   ) {}
 
   /** Returns true when the parts have to end. */
-  reconcile(groupView: GroupView, { server }: Controller): boolean {
+  reconcile(groupView: GroupView, server: ServerProcess | null): boolean {
     const { folder } = this;
     if (!folder.state.wasListed && groupView.agreementOn(groupView.list) !== null)
       folder.save({ wasListed: true }, () => undefined);

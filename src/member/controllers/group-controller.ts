@@ -1,7 +1,7 @@
 /**
- * Keeps the server, the proxy and the port for Sentinel clients of a member outside a cluster.
+ * Keeps the server and the port for Sentinel clients of a member outside a cluster.
  *
- * The servers find their master by themselves. This class starts the server, keeps its settings, and tells the other two who leads.
+ * The servers find their master by themselves. This class starts the server, keeps its settings, and tells that port and the proxy who leads.
  */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { allMembers } from '../../failover/durable/group-record.js';
@@ -30,9 +30,8 @@ import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
 
 export class GroupController implements Controller {
-  /** A witness has neither a server nor a proxy. */
+  /** Null for a witness. */
   readonly server: ServerProcess | null;
-  readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   /** The server of a witness that was a copy. */
   private readonly formerCopy: ServerProcess | null;
@@ -53,7 +52,7 @@ export class GroupController implements Controller {
   private hasStopped = false;
 
   constructor(private readonly context: ControllerContext) {
-    const { settings, users, machine } = context;
+    const { settings } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : new ServerProcess(context);
     // These may throw, so nothing is started before them.
@@ -63,7 +62,6 @@ export class GroupController implements Controller {
     const hasFormerVote = isWitness ? context.folder.hasGroupRecord : this.witness !== null;
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerCopy = isWitness ? new ServerProcess(context) : null;
-    this.proxy = isWitness ? null : startGroupProxy(machine, settings, users, context.onFailure);
     this.conditions = new ConditionTimer(context.schedule);
   }
 
@@ -104,7 +102,7 @@ export class GroupController implements Controller {
     const former = this.announcer?.current;
     const announcer = (this.announcer ??= new Announcer(context, groupView, this.savedPortLines));
     announcer.follow(groupView);
-    if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
+    if (announcer.current !== former) this.context.proxy()?.tellMaster(addressOf(announcer.current.master, 'server'));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, groupView);
     this.port.show(groupView, this.vote);
     this.tellAnnouncements(groupView, announcer);
@@ -137,7 +135,7 @@ export class GroupController implements Controller {
       (!leader.list.witnesses.includes(own.name) ||
         leader.server?.committed?.list.includes(own.name) === false);
     const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
-    const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
+    const serves = this.server === null ? votes : own.server?.counts === true && this.context.proxy()?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
       groupView.shard.isWritable &&
@@ -160,15 +158,14 @@ export class GroupController implements Controller {
   }
 
   stop(callback: () => void): void {
-    const { server, proxy, formerCopy } = this;
-    const closePort = (): void => {
-      this.hasStopped = true;
-      this.port?.close();
-      callback();
-    };
-    if (formerCopy !== null) formerCopy.stop(closePort);
-    else if (server === null || proxy === null) closePort();
-    else server.stop(() => proxy.stop(closePort));
+    const server = this.server ?? this.formerCopy;
+    if (server === null) callback();
+    else server.stop(callback);
+  }
+
+  close(): void {
+    this.hasStopped = true;
+    this.port?.close();
   }
 
   private get vote(): Vote {

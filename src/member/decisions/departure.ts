@@ -13,6 +13,9 @@ export type DepartureStep = 'stay' | 'hand-over' | 'leave';
 export function decideDeparture(groupView: GroupView, successors: readonly Report[]): DepartureStep {
   const { own, group } = groupView;
   const [{ list }] = successors;
+  const sharded = shardedLayoutOf(group);
+  // The layout has a member until its shards have committed records without it.
+  if (sharded !== null) return acceptorsOf(sharded).includes(own.name) || own.servers?.length !== 0 ? 'stay' : 'leave';
   const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
   const copies = successors.filter(({ name }) =>
     list.isCluster ? hasPlace(name) : !list.witnesses.includes(name),

@@ -75,7 +75,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
     return { kind: 'wait', notes: [{ kind: 'problem', text: `${names} belong to different groups.` }] };
   }
   const { name, list } = best.report;
-  if (list.isCluster !== own.list.isCluster)
+  if (list.isCluster !== own.list.isCluster || isSharded(list) !== isSharded(own.list))
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
   if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
   const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder. But if it has only lost member/, it may have that group's last writes. Then restore that.`;
@@ -89,6 +89,10 @@ function obstacleAt(name: MemberName, own: Report, contacts: Contacts): Note[] {
   const { report } = contact;
   if (describeList(report.list) !== describeList(own.list)) return [differentLists(own, report)];
   if (report.group !== null) return [waiting(`Waiting for ${name} to admit this member.`)];
+  if (report.list.shardCount !== own.list.shardCount) {
+    const text = `The numbers of shards differ: ${name} has --shards ${report.list.shardCount}, and ${own.name} has --shards ${own.list.shardCount}.`;
+    return [{ kind: 'lists-differ', text }];
+  }
   return report.phase === 'running' ? [] : [waiting(`Waiting for ${name}: it is stopping.`)];
 }
 

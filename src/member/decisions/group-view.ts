@@ -28,39 +28,39 @@ export class GroupView {
   /** The master of the newest announcement to Sentinel clients. It has no meaning in a cluster. */
   readonly announcedMaster: MemberName;
   readonly shards: readonly ShardView[];
-  /** The group, or this member's shard. That of a cluster's spare has no members. */
+  /** The group, or this member's shard. It has no members for a cluster's spare, and for a whole member with `--shards` (server-views.ts). */
   readonly shard: ShardView;
   readonly health: Health;
 
-  constructor(
+  private readonly reports: ReadonlyMap<MemberName, Report>;
+
+/** @param sibling a view of the same reports, whose results are used again */
+constructor(
     readonly own: Report,
     readonly group: Group,
     readonly contacts: Contacts,
+ sibling?: GroupView,
   ) {
     this.list = own.list;
     this.others = [...contacts.values()].flatMap((contact) => {
       const isFellow = contact.kind === 'answered' && contact.report.group?.id === group.id;
-      return isFellow && contact.report.phase !== 'retired' ? [contact.report] : [];
+      return isFellow && contact.report !== own && contact.report.phase !== 'retired' ? [contact.report] : [];
     });
     this.hasAskedAll = own.list.names.every(
       (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
     );
     const all = (this.all = [own, ...this.others]);
-    const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
+    this.reports = new Map(all.map((report) => [report.name, report]));
+const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
     this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
     if (group.layout === null) {
       // While the list changes, the leader may be missing in it.
       this.shard = shardViewOf(this.list.names, all, this.announcedMaster);
       this.shards = [this.shard];
     } else {
-      this.shards = group.layout.shards.map(({ members }) =>
-        shardViewOf(
-          members,
-          all.filter(({ name }) => members.includes(name)),
-          null,
-        ),
-      );
-      this.shard = this.shards.find(({ members }) => members.includes(own.name)) ?? NO_SHARD;
+      this.shards = sibling?.shards ?? this.shardsIn(group.layout);
+      const shard = this.shards.find(({ members }) => members.includes(own.name));
+      this.shard = shard === undefined || isSharded(this.list) ? NO_SHARD : shard;
     }
     const isWhole = this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true;
     const isWritable = this.shards.every((shard) => shard.isWritable);
@@ -74,15 +74,15 @@ export class GroupView {
   }
 
   reportOf(name: MemberName): Report | undefined {
-    return name === this.own.name ? this.own : this.others.find((report) => report.name === name);
+    return this.reports.get(name);
   }
 
   /** The reports of a list's members, if they all run with that list; null otherwise. */
   agreementOn(list: MemberList): Report[] | null {
-    const text = describeList(list);
+    let text: string | undefined;
     const reports = list.names.flatMap((name) => this.reportOf(name) ?? []);
     const isAgreed = reports.every(
-      (report) => report.phase === 'running' && describeList(report.list) === text,
+      (report) => report.phase === 'running' && (report.list === list || describeList(report.list) === (text ??= describeList(list))),
     );
     return isAgreed && reports.length === list.names.length ? reports : null;
   }
@@ -131,13 +131,21 @@ export class GroupView {
     const count = names.filter((name) => this.contacts.get(name)?.kind === 'other-group').length;
     return count >= majorityOf(names.length);
   }
+
+  private shardsIn(layout: Layout): ShardView[] {
+    const named = isSharded(this.list) ? shardedLayoutOf(this.group)?.shards : undefined;
+    return layout.shards.map((shard, index) => {
+      const reports = hostsOf(shard).flatMap((name) => this.reportOf(name) ?? []);
+      return shardViewOf(shard.members, named ? reports.map((report) => reportForShard(report, named[index])) : reports, null);
+    });
+  }
 }
 
 /** These hold for any reports, so a peer cannot break them. */
 function checkInvariants(view: GroupView): void {
   const { all, shards, group } = view;
   invariant(new Set(all.map(({ name }) => name)).size === all.length, 'a view has one report of a member');
-  for (const { members, leader, master, voters, isWritable } of shards) {
+  for (const [index, { leader, master, voters, isWritable }] of shards.entries()) {
     invariant(
       master !== null || (voters === null && !isWritable),
       'only a master has voters or takes writes',
@@ -145,7 +153,7 @@ function checkInvariants(view: GroupView): void {
     if (master === null) continue;
     invariant(master.server?.isLeading === true, 'a master confirms its role');
     invariant(master.name === leader?.name && master.server.term === leader.term, 'the master is the leader');
-    invariant(group.layout === null || members.includes(master.name), 'a master belongs to its shard');
+    invariant(group.layout === null || hostsOf(group.layout.shards[index]).includes(master.name), 'a master belongs to its shard');
   }
   invariant(view.health !== 'healthy' || view.hasMajority, 'a healthy group has a majority');
 }

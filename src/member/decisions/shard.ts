@@ -80,6 +80,8 @@ export function isSteady(groupView: GroupView): boolean {
 export function isSpreadEvenlyWith(groupView: GroupView, successor: MemberName): boolean {
   const { own, group } = groupView;
   if (group.layout === null) return true;
+ // With `--shards` a member that has yielded takes no shard back (master-spread.ts).
+ if (shardedLayoutOf(group) !== null) return isOwner(own);
   const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
   return isOwner(own) && !isUneven(groupView, group.layout, masters);
 }

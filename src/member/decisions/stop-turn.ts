@@ -19,7 +19,30 @@ export type StopTurn =
  * A member that is down may be so for good, and is never awaited.
  */
 export function awaitedStarter(own: Report, others: readonly Report[]): MemberName | null {
-  const names = matesOf(own);
+  return inEachShard(own, others, starterAmong).find((name) => name !== null) ?? null;
+}
+
+/** Applies a rule to each of the member's servers, with the members that have the same data. */
+function inEachShard<Result>(
+  own: Report,
+  others: readonly Report[],
+  rule: (own: Report, others: readonly Report[], mates: readonly MemberName[]) => Result,
+): Result[] {
+  const layout = shardedLayoutOf(own.group);
+  if (layout === null) return [rule(own, others, matesOf(own))];
+  return layout.shards
+    .filter((shard) => hostsOf(shard).includes(own.name))
+    .map((shard) =>
+      rule(
+        reportForShard(own, shard),
+        others.map((other) => reportForShard(other, shard)),
+        // All shards have one order, so no two members wait for each other.
+        [...new Set([...own.list.names, ...hostsOf(shard)])].filter((name) => hostsOf(shard).includes(name)),
+      ),
+    );
+}
+
+function starterAmong(own: Report, others: readonly Report[], names: readonly MemberName[]): MemberName | null {
   const majority = majorityOf(names.length);
   const staying = others.filter((other) => names.includes(other.name) && mayServeSoon(other));
   if (!own.isReady || staying.length < majority || staying.filter(isSound).length >= majority) return null;
@@ -33,7 +56,8 @@ function mayServeSoon({ phase, isLeaving, isReady, trouble }: Report): boolean {
 
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
-  const turn = turnAmongMates(own, others);
+  const delayMsOf = (each: StopTurn): number => (each.kind === 'wait' ? Infinity : each.afterMs);
+  const turn = inEachShard(own, others, turnAmongMates).reduce((a, b) => (delayMsOf(b) > delayMsOf(a) ? b : a), { kind: 'stop', afterMs: 0 });
   const rival = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS ? rivalOf(own, others) : undefined;
   return rival === undefined
     ? turn
@@ -46,7 +70,7 @@ export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn
  */
 function rivalOf(own: Report, others: readonly Report[]): Report | undefined {
   const isAboutToStop = (other: Report): boolean => {
-    const turn = turnAmongMates(other, [own, ...others.filter((each) => each !== other)]);
+    const turn = turnAmongMates(other, [own, ...others.filter((each) => each !== other)], matesOf(other));
     return other.isLeaving === true && turn.kind === 'stop' && turn.afterMs <= HEARTBEAT_MS;
   };
   const goesFirst = (other: Report): boolean =>
@@ -54,8 +78,7 @@ function rivalOf(own: Report, others: readonly Report[]): Report | undefined {
   return isOwner(own) ? others.filter(isOwner).find(goesFirst) : undefined;
 }
 
-function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
-  const names = matesOf(own);
+function turnAmongMates(own: Report, others: readonly Report[], names: readonly MemberName[]): StopTurn {
   const answering = others.filter(({ name }) => names.includes(name));
   const running = answering.filter(({ phase }) => phase === 'running');
   const endsWithAll = answering.length > 0 && running.every(({ isLeaving }) => isLeaving === true);

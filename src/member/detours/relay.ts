@@ -64,7 +64,7 @@ export class Relay {
   private get servers(): HostAndPort[] {
     const groupView = this.context.groupView();
     if (groupView === null) return [];
-    const { list, all } = groupView;
+    const { list, all } = new ServerViews(groupView).whole;
     return [
       ...dataMembers(list).map((name) => addressOf(name, list.isCluster ? 'clients' : 'server')),
       ...all.flatMap(({ server }) => (server?.node && this.context.addressOfNode(server.node.id)) ?? []),

@@ -20,8 +20,6 @@ import { RETRY_MS } from '../times.js';
 
 const FORMAT = 1;
 const PRIVATE = 0o600;
-const GROUP_FILE = 'durable-group.json';
-const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 /** The content of `member/member.json`. */
 export interface MemberState {
@@ -49,7 +47,12 @@ export interface MemberState {
   readonly machineAddresses?: readonly string[];
   /** The name before the last renaming or separation. */
   readonly formerName?: MemberName;
+  /** With `--shards`: the shards whose directories this member has created. */
+  readonly shards?: readonly HostedShard[];
+  readonly layoutVote?: LayoutVote;
 }
+
+export interface HostedShard extends ShardId, Pick<MemberState, 'wasPlaced'> {}
 
 const stateShape: Shape<MemberState> = v.object({
   format: count,
@@ -66,9 +69,11 @@ const stateShape: Shape<MemberState> = v.object({
   names: v.optional(v.array(memberName)),
   machineAddresses: v.optional(v.array(v.string())),
   formerName: v.optional(memberName),
+ shards: v.optional(v.array(v.object({ wasPlaced: v.boolean(), ...shardIdFields }))),
+ layoutVote: v.optional(layoutVoteShape),
 });
 
-export class Folder {
+export class Folder extends ServerFiles {
   onSaved: (() => void) | null = null;
   /** The state that is on disk. */
   state: MemberState;
@@ -77,17 +82,13 @@ export class Folder {
   /** Set if the file of the state is damaged, or has gone from a member's folder. The state is then a new one, which is not on disk. */
   stateProblem: string | null = null;
   readonly statePath: string;
-  private readonly disk: Disk;
-  /** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
-  private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
-
   /** Reads the state, or makes a new one. @throws ServeError */
   constructor(
     private readonly platform: Platform,
     private readonly settings: MemberSettings,
     private readonly log: Logger,
   ) {
-    this.disk = platform.disk;
+    super(platform.disk, settings);
     this.statePath = statePathIn(settings.directory);
     try {
       this.state = this.read() ?? this.create();
@@ -144,107 +145,23 @@ export class Folder {
     return true;
   }
 
-  configPath(kind: PartKind): string {
-    return join(this.settings.directory, 'member', `${kind}.conf`);
+  directoryOf(shard: ShardId): string {
+    return join(this.settings.directory, shardName(shard));
   }
 
-  writeConfig(kind: PartKind, lines: readonly string[], callback: (error: Error | null) => void): void {
-    const text = [
-      '# Written at each start. Put your own directives into the file of --config.',
-      ...lines,
-      '',
-    ].join('\n');
-    const writes = this.configWrites[kind];
-    const write = (): void =>
-      this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, (error) => {
-        writes.shift();
-        writes.at(0)?.();
-        callback(error);
-      });
-    if (writes.push(write) === 1) write();
+  filesOf(shard: ShardId): ServerFiles {
+    return new ServerFiles(this.disk, { directory: this.directoryOf(shard), config: this.settings.config });
   }
 
-  /** The words of each line that a part has left in its file; empty without a file. Damaged lines are left out. */
-  savedConfig(kind: PartKind): string[][] {
-    const lines = this.textOf(this.configPath(kind))?.split('\n') ?? [];
-    return lines.map((line) => (line.startsWith('#') ? [] : (splitWords(line) ?? []))).filter(isSoundLine);
-  }
-
-  /** Changes a file, if it exists. @throws the system's error */
-  rewrite(path: string, change: (text: string) => string): void {
-    const text = this.textOf(path);
-    if (text !== null) this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE);
-  }
-
-  /** As {@link rewrite}, for the files of {@link voterPaths}. */
-  rewriteVotes(change: (text: string) => string): void {
-    for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
-  }
-
-  get groupFilePath(): string {
-    return join(this.settings.directory, GROUP_FILE);
-  }
-
-  /** The files with the addresses of a durable group's voters. */
-  get voterPaths(): string[] {
-    return [this.groupFilePath, join(dirname(this.statePath), 'witness.json')];
-  }
-
-  get nodesPath(): string {
-    return join(this.settings.directory, 'nodes.conf');
-  }
-
-  get hasLog(): boolean {
-    const { manifestFile, oldLogFile } = this.settings.config;
-    return this.has(manifestFile) || this.has(oldLogFile);
-  }
-
-  /** A first start leaves the first base and an empty increment. */
-  get hasLoggedWrites(): boolean {
-    return this.logPaths().some((path) => {
-      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
-      return kind === 'base'
-        ? sequence !== '1'
-        : kind === 'incr' && this.disk.statusSync(path)?.sizeBytes !== 0;
-    });
-  }
-
-  /** The files of the log with this manifest, also if the manifest is missing. */
-  logPaths(manifestFile = this.settings.config.manifestFile): string[] {
-    const logDirectory = join(this.settings.directory, dirname(manifestFile));
-    if (this.disk.statusSync(logDirectory)?.isDirectory !== true) return [];
+  /** The directories of shards that are not empty, also those that the state does not name. @throws the system's error */
+  get shardDirectories(): string[] {
+    const { directory, list } = this.settings;
+    if (!isSharded(list)) return [];
     return this.disk
-      .listDirectorySync(logDirectory)
-      .filter((name) => name.startsWith(basename(manifestFile, '.manifest')))
-      .map((name) => join(logDirectory, name));
-  }
-
-  get hasSnapshot(): boolean {
-    return this.has(this.settings.config.snapshotFile);
-  }
-
-  get hasNodesFile(): boolean {
-    return this.has('nodes.conf');
-  }
-
-  /** Whether the server has been a member of a durable group. */
-  get hasGroupRecord(): boolean {
-    const text = this.textOf(join(this.settings.directory, GROUP_FILE));
-    return text !== null && (parseState(text)?.record ?? null) !== null;
-  }
-
-  /** Imported data may come from another durable group. With its file the server would wait for that group's members. */
-  setGroupFileAside(): void {
-    const path = join(this.settings.directory, GROUP_FILE);
-    if (this.has(GROUP_FILE)) this.disk.renameSync(path, `${path}.former`);
-  }
-
-  private has(name: string): boolean {
-    return this.disk.statusSync(join(this.settings.directory, name)) !== null;
-  }
-
-  private textOf(path: string): string | null {
-    return textIn(this.disk, path);
+      .listDirectorySync(directory)
+      .filter((name) => SHARD_DIRECTORY.test(name))
+      .map((name) => join(directory, name))
+      .filter((path) => this.disk.statusSync(path)?.isDirectory === true && this.disk.listDirectorySync(path).length > 0);
   }
 
   private read(): MemberState | null {
@@ -293,32 +210,6 @@ export function savedName(disk: Disk, directory: string): MemberName | null {
   const path = statePathIn(directory);
   if (!disk.isWritableSync(path)) return null;
   return parseJson(textIn(disk, path) ?? '', stateShape)?.name ?? null;
-}
-
-/** Null without a file. A file on a bad sector is as good as an empty one. */
-function textIn(disk: Disk, path: string): string | null {
-  if (disk.statusSync(path) === null) return null;
-  try {
-    return textOfReplacedFile(disk.readFileSync(path)).latin1Slice();
-  } catch (error) {
-    if (isSystemError(error) && 'code' in error && error.code === 'EIO') return '';
-    throw error;
-  }
-}
-
-/** The lines that a part's next start takes over. With a damaged one it would not start. */
-const KEPT_LINES: Readonly<Record<string, RegExp>> = {
-  replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
-  'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,
-  'sentinel config-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
-  'sentinel term': /^\S+ \S+ mymaster \d{1,15}$/,
-  'sentinel monitor': /^\S+ \S+ mymaster [\w.:%-]+ \d{5} \d+$/,
-  'sentinel known-sentinel': /^\S+ \S+ mymaster [\w.:%-]+ \d{5}( [0-9a-f]{40})?$/,
-};
-
-function isSoundLine(words: readonly string[]): boolean {
-  const key = words[0] === 'sentinel' ? `sentinel ${words[1]}` : words[0];
-  return words.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(words.join(' ')));
 }
 
 function statePathIn(directory: string): string {

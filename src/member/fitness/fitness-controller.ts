@@ -69,7 +69,7 @@ export class FitnessController {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),
       fsyncMs: () => this.numberInView('usual_fsync_ms'),
-      serverCores: () => this.server?.usedCores ?? 0,
+      serverCores: () => context.usedCores(),
     });
   }
 

@@ -83,6 +83,11 @@ export function hostsOf({ members, leaving }: Pick<NamedShard, 'members' | 'leav
   return leaving === undefined ? members : [...members, leaving];
 }
 
+/** All members that run a server. */
+export function hostsIn(layout: Layout | null): MemberName[] {
+  return [...new Set(layout?.shards.flatMap(hostsOf))];
+}
+
 /** Whether no replica of the shard has yet to move. */
 export function isPlaced({ members, target, leaving }: NamedShard): boolean {
   return leaving === undefined && members.join() === target.join();

@@ -48,6 +48,11 @@ export function isSharded({ shardCount }: MemberList): boolean {
   return shardCount !== undefined;
 }
 
+/** With `--cluster` the node has the port for clients. */
+export function proxyPortOf(list: MemberList): 'clients' | 'proxy' {
+  return list.isCluster && !isSharded(list) ? 'proxy' : 'clients';
+}
+
 /** A shard's server is named by its own address, like the node of a `--cluster` member. @param shard its number, from 1 */
 export function serverName(member: MemberName, shard: number): MemberName {
   const { host, port } = addressOf(member, 'server');

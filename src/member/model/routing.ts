@@ -45,6 +45,11 @@ export function routingOf(
 
 export function slowServersIn(reports: readonly Report[]): Routing['slowServers'] {
   return reports
+    .flatMap((report) =>
+      report.servers?.flatMap(({ shard, server, stall, busyHeartbeat }) =>
+        server !== null && (stall ?? busyHeartbeat) !== undefined ? reportForShard(report, shard) : [],
+      ) ?? report,
+    )
     .map(({ name, stall, busyHeartbeat, list, server }) => ({
       name,
       nodeId: list.isCluster ? server?.node?.id : undefined,

@@ -79,13 +79,28 @@ export class ServerProjection {
   }
 }
 
-/** That of the newest layout in these reports; null without `--shards`, and before the formation. */
+const projections = new WeakMap<Group, ServerProjection>();
+
+/** Null without `--shards`, and before the formation. */
+export function projectionIn(group: Group | null): ServerProjection | null {
+  const layout = shardedLayoutOf(group);
+  if (group === null || layout === null) return null;
+  const projection = projections.get(group) ?? new ServerProjection(group, layout);
+  projections.set(group, projection);
+  return projection;
+}
+
+/** Without `--shards` a server has the name of its member. */
+export function memberOfServer(group: Group | null, server: MemberName): MemberName {
+  return projectionIn(group)?.servers.get(server)?.member ?? server;
+}
+
+/** That of the newest layout in these reports. */
 export function projectionOf(reports: readonly Report[]): ServerProjection | null {
   const [group = null] = reports
     .flatMap((report) => report.group ?? [])
     .sort((a, b) => (b.layout?.version ?? 0) - (a.layout?.version ?? 0));
-  const layout = shardedLayoutOf(group);
-  return group && layout && new ServerProjection(group, layout);
+  return projectionIn(group);
 }
 
 /** One report for each server. Those of other groups and clusters stay as they are. */

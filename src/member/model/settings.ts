@@ -36,6 +36,8 @@ export interface MemberSettings extends AccessSettings {
   /** The list of `--members-file` at this moment. It is that of a cluster, and has this member. */
   readonly presentList?: () => MemberList;
   readonly self: MemberName;
+  /** Only in the settings of one shard's server, whose name and directory replace the member's (supervision/shard-servers.ts). */
+  readonly shardName?: string;
   /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
   readonly machineAddresses?: readonly string[];
   /** An absolute path. */
@@ -103,9 +105,9 @@ export interface Machine {
   readonly platform: Platform;
   /** Connects to the members, with TLS if the settings have it. */
   readonly network: Network;
-  logOf(part: 'member' | 'proxy'): Logger;
+  logOf(part: 'member' | 'proxy', shardName?: string): Logger;
   /** Starts a process that ends with this one. `onExit` is called once, later, with a phrase such as `status 1`. */
-  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess;
+  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void, shard?: ShardId): RunningProcess;
 }
 
 export type ProxyMachine = Pick<Machine, 'platform' | 'network' | 'logOf'>;

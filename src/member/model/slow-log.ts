@@ -47,7 +47,7 @@ export class GroupSlowLog {
   private log: SlowLog = { generation: 0, entries: [] };
   private readonly serials = new WeakMap<Entry, number>();
   private readonly cursors = new Map<MemberName, string>();
-  private server = { runId: '', resets: 0, lastId: -1 };
+  private readonly servers = new Map<MemberName, { runId: string; resets: number; lastId: number }>();
 
   constructor(
     private readonly self: MemberName,
@@ -55,16 +55,17 @@ export class GroupSlowLog {
   ) {}
 
   /** The same news may come again. */
-  takeOwn(news: SlowLogNews | null): void {
+  takeOwn(news: SlowLogNews | null, server = this.self): void {
     if (news === null) return;
     const { runId, resets } = news;
-    const known = runId === this.server.runId ? this.server : { resets: 0, lastId: -1 };
+    const last = this.servers.get(server);
+ const known = runId === last?.runId ? last : { resets: 0, lastId: -1 };
     const entries = news.entries
       .filter(({ id }) => id > known.lastId)
-      .map((entry) => ({ member: this.self, runId, ...entry }));
+      .map((entry) => ({ member: server, runId, ...entry }));
     const isReset = resets > known.resets;
     if (entries.length === 0 && !isReset) return;
-    this.server = { runId, resets, lastId: entries.at(0)?.id ?? known.lastId };
+    this.servers.set(server, { runId, resets, lastId: entries.at(0)?.id ?? known.lastId });
     this.serial++;
     for (const entry of entries) this.serials.set(entry, this.serial);
     this.log = joinedSlowLogs([{ generation: this.log.generation + Number(isReset), entries }, this.log]);

@@ -65,7 +65,7 @@ export class PeerStream {
   private inFlight: Command | null = null;
   private next: Command | null = null;
   private skippedHeartbeats = 0;
-  private listener: HeartbeatListener | null = null;
+  private readonly listeners = new Set<HeartbeatListener>();
   private retry: Timer;
   private isClosed = false;
 
@@ -113,10 +113,10 @@ export class PeerStream {
       const connection = connectForHeartbeat(this.platform.network, this.name, this.request, listener);
       return () => connection.destroy();
     }
-    this.listener = listener;
+    this.listeners.add(listener);
     this.refresh();
     return () => {
-      this.listener = null;
+      this.listeners.delete(listener);
       this.owner.onChange();
     };
   }
@@ -151,7 +151,7 @@ export class PeerStream {
     this.isClosed = true;
     this.retry.cancel();
     this.disconnect();
-    this.listener?.close();
+    for (const listener of this.listeners) listener.close();
   }
 
   private get isOwn(): boolean {
@@ -162,7 +162,7 @@ export class PeerStream {
     const { owner } = this;
     return {
       subscribes: this.isOwn ? 'nothing' : (owner.topic ?? 'report'),
-      wantsPulse: (this.isStreaming && this.listener !== null) || undefined,
+      wantsPulse: (this.isStreaming && this.listeners.size > 0) || undefined,
       ...owner.request(this.name),
     };
   }
@@ -203,7 +203,7 @@ export class PeerStream {
     const isTimeout = error instanceof ClientError && error.code === 'TIMEOUT';
     const wasEstablished = this.isStreaming || this.inFlight === null;
     this.disconnect();
-    if (!isTimeout) this.listener?.close();
+    if (!isTimeout) for (const listener of this.listeners) listener.close();
     // Only a new connection shows whether the member has gone with the former one.
     if (wasEstablished && !isTimeout) this.send('request');
     else this.take(error ?? new ClientError('CLOSED', 'It has closed the connection'), this.sentRound);
@@ -211,7 +211,7 @@ export class PeerStream {
 
   private takesPush(reply: Reply): boolean {
     if (reply === MACHINE_HEARTBEAT) {
-      this.listener?.onHeartbeat();
+      for (const listener of this.listeners) listener.onHeartbeat();
       return true;
     }
     if (!this.isStreaming || !Array.isArray(reply)) return false;

@@ -7,6 +7,9 @@ import type { HeartbeatListener } from './machine-heartbeat.js';
 import { PeerStream, type PeersOwner, type PeersPlatform } from './peer-stream.js';
 import type { PeerRequest } from './protocol.js';
 
+/** The measurements of the machine on which a server runs. */
+export type PeerMachines = Pick<Peers, 'roundTripMs' | 'clockOffsetMs' | 'listen'>;
+
 export class Peers {
   private readonly streams = new Map<MemberName, PeerStream>();
   private readonly roundChecks = new Set<() => void>();

@@ -8,7 +8,7 @@ import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js'
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
-import type { Folder } from '../directory/folder.js';
+import type { Folder } from '../directory/files.js';
 import { savedManifestFile } from '../directory/saved-configuration.js';
 import type { MemberSettings } from '../model/settings.js';
 
@@ -34,19 +34,20 @@ export class DamagedFiles {
   constructor(
     private readonly platform: Platform,
     private readonly settings: MemberSettings,
-    private readonly folder: Folder,
+    private readonly files: ServerFiles,
+ private readonly isFounding: () => boolean,
   ) {}
 
   /** The last term that the server has promised; null if its file is damaged. */
   get promisedTerm(): number | null {
-    const read = this.read(this.folder.groupFilePath);
+    const read = this.read(this.files.groupFilePath);
     if (read === null) return 0;
     return 'text' in read ? (parseState(read.text)?.promised.number ?? null) : null;
   }
 
   /** Checks the small files, and takes the reason for which the last server could not load the data. */
   find(): Damage | null {
-    const { groupFilePath, nodesPath } = this.folder;
+    const { groupFilePath, nodesPath } = this.files;
     const loadProblem = this.takeLoadProblem();
     const voteProblem = this.problemOf(groupFilePath, (text) => parseState(text) !== null);
     const nodesProblem =
@@ -68,10 +69,10 @@ export class DamagedFiles {
   setAside({ paths }: Damage): string {
     const { disk, clock } = this.platform;
     const { directory } = this.settings;
-    const target = join(directory, `damaged-${new Date(clock.nowMs()).toISOString().replace(/[-:]/g, '')}`);
+    const target = join(directory, `damaged-${timestampOf(clock.nowMs())}`);
     disk.makeDirectorySync(target);
     for (const path of [...this.dataPaths(), ...paths.filter((each) => disk.statusSync(each) !== null)])
-      disk.renameSync(path, join(target, basename(path)));
+      moveTree(disk, path, join(target, basename(path)));
     return target;
   }
 
@@ -84,7 +85,7 @@ export class DamagedFiles {
         join(directory, name),
       ),
       this.manifestPath,
-      ...this.folder.logPaths(),
+      ...this.files.logPaths(),
       dirname(this.manifestPath),
     ];
     return [...new Set(paths)].filter((path) => disk.statusSync(path)?.isFile === true);
@@ -96,11 +97,11 @@ export class DamagedFiles {
 
   /** A server would start empty beside its data. */
   private findLogByFormerName(): Damage | null {
-    const { folder, settings, manifestPath } = this;
-    const former = folder.hasLog ? null : savedManifestFile(folder.savedConfig('server'));
+    const { files, settings, manifestPath } = this;
+    const former = files.hasLog ? null : savedManifestFile(files.savedConfig('server'));
     if (former === null) return null;
     const formerPath = join(settings.directory, former);
-    const paths = folder.logPaths(former);
+    const paths = files.logPaths(former);
     if (!paths.includes(formerPath)) return null;
     return {
       paths: [...paths.filter((path) => path !== formerPath), formerPath],
@@ -111,14 +112,14 @@ export class DamagedFiles {
 
   /** Without a manifest a server starts empty, and writes over the files of the log. */
   private findLogWithoutManifest(): Damage | null {
-    const { folder, manifestPath } = this;
+    const { files, manifestPath } = this;
     const { disk } = this.platform;
     // A founder makes the first log from its snapshot, and may have ended before the manifest.
-    if (folder.hasLog || (folder.state.isFounding && folder.hasSnapshot)) return null;
+    if (files.hasLog || (this.isFounding() && files.hasSnapshot)) return null;
     const logDirectory = dirname(manifestPath);
     if (disk.statusSync(logDirectory)?.isFile === true)
       return { paths: [], problem: `${logDirectory} is no folder`, repair: 'restore that folder' };
-    if (!folder.hasLoggedWrites) return null;
+    if (!files.hasLoggedWrites) return null;
     return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
   }
 
@@ -128,7 +129,7 @@ export class DamagedFiles {
     const read = this.read(manifestPath);
     const manifest = read !== null && 'text' in read ? validManifest(read.text) : null;
     if (manifest === null || manifest.increments.length > 0) return null;
-    const unnamed = this.folder
+    const unnamed = this.files
       .logPaths()
       .find(
         (path) =>
@@ -142,8 +143,8 @@ export class DamagedFiles {
 
   /** The server would be a new node with the vote of the old one. It could win the elections of its shard, and never get the slots. */
   private get lacksNodesFile(): boolean {
-    const { folder, settings } = this;
-    return settings.list.isCluster && !folder.hasNodesFile && folder.hasGroupRecord;
+    const { files, settings } = this;
+    return settings.list.isCluster && !files.hasNodesFile && files.hasGroupRecord;
   }
 
   private takeLoadProblem(): string | null {

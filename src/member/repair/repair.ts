@@ -27,6 +27,8 @@ export interface RepairContext {
   readonly machine: Machine;
   readonly settings: MemberSettings;
   readonly folder: Folder;
+  /** The folder itself, except for the server of a shard. */
+ readonly serverFiles: ServerFiles;
   readonly log: Logger;
   onChange(): void;
 }
@@ -49,14 +51,14 @@ export class Repair {
     const { machine, settings, folder } = context;
     this.hasOtherCopies = settings.list.names.length > 1;
     this.damagedSinceMs = this.nowMs;
-    this.files = new DamagedFiles(machine.platform, settings, folder);
+    this.files = new DamagedFiles(machine.platform, settings, context.serverFiles, () => folder.state.isFounding);
     this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
     const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
-    if (problem !== null)
-      this.damage = {
+    if (problem !== null && context.serverFiles === folder) this.damage = {
         problem,
         paths: [
-          ...voterPaths,
+          ...folder.shardDirectories,
+...voterPaths,
           nodesPath,
           folder.configPath('server'),
           folder.configPath('sentinel'),
@@ -157,18 +159,20 @@ export class Repair {
   /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
   setAside(groupView: GroupView): boolean {
     const { damage, files } = this;
-    const { log, settings, folder } = this.context;
+    const { log, settings, serverFiles } = this.context;
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
-    this.hasOtherCopies = otherCopies(groupView).length > 0;
+    // A member's corrupt state costs the data of all its shards.
+ const views = new ServerViews(groupView).own;
+ this.hasOtherCopies = views.some((view) => otherCopies(view).length > 0);
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
     const copy = {
-      promisedTerm: files.promisedTerm,
-      keepsVote: !damage.paths.includes(folder.groupFilePath),
+      promisedTerm: isSharded(settings.list) ? null : files.promisedTerm,
+      keepsVote: !damage.paths.includes(serverFiles.groupFilePath),
       isLasting: this.confirmedAtMs - this.damagedSinceMs >= READ_ERROR_MS,
     };
     if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
-    if (!isWitness && !isSpareNode && !isCopySpare(groupView, copy)) return false;
+    if (!isWitness && !isSpareNode && !views.every((view) => isCopySpare(view, copy))) return false;
     try {
       const target = files.setAside(damage);
       log.warning(
@@ -203,20 +207,20 @@ export class Repair {
   }
 
   private lastResort({ paths, repair }: Damage): string {
-    const { settings, folder } = this.context;
-    const giveUp = this.hasOtherCopies
+    const { settings, folder, serverFiles } = this.context;
+ const giveUp = this.hasOtherCopies
       ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
       : 'Or empty the folder, and restore a backup.';
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
       return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
-    if (paths.includes(folder.nodesPath)) return `restore that file. ${giveUp}`;
-    if (paths.includes(folder.groupFilePath)) return 'restore that file, or remove it.';
+    if (paths.includes(serverFiles.nodesPath)) return `restore that file. ${giveUp}`;
+    if (paths.includes(serverFiles.groupFilePath)) return 'restore that file, or remove it.';
     return `${repair ?? this.usualRepair}. ${giveUp}`;
   }
 
   private get usualRepair(): string {
     const { directory, config } = this.context.settings;
-    return this.context.folder.hasLog
+    return this.context.serverFiles.hasLog
       ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${join(directory, config.manifestFile)}\``
       : `replace ${join(directory, config.snapshotFile)}`;
   }

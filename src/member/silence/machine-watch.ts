@@ -18,7 +18,7 @@ export interface MachineWatchContext {
   readonly machine: Machine;
   readonly limit: SilenceLimit;
   readonly downAfterMs: number;
-  readonly peers: Peers;
+  readonly peers: PeerMachines;
   /** {@link MachineWatch.isSilent} has changed. */
   onChange(): void;
 }

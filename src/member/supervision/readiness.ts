@@ -1,11 +1,11 @@
-/** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
-import type { Logger } from '../base/log/logger.js';
-import type { GroupView } from './decisions/group-view.js';
-import type { Condition } from './controllers/controller.js';
-import { ConditionTimer } from './model/condition-timer.js';
-import type { Deadlines } from './model/schedule.js';
-import type { MemberSettings } from './model/settings.js';
-import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
+/** Whether one server and its parts are ready. It becomes ready only when all is well, and stays ready through a failover. */
+import type { Logger } from '../../base/log/logger.js';
+import type { GroupView } from '../decisions/group-view.js';
+import type { Condition } from '../controllers/controller.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { Deadlines } from '../model/schedule.js';
+import type { MemberSettings } from '../model/settings.js';
+import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from '../times.js';
 
 interface OwnState {
   readonly hasAllParts: boolean;
@@ -20,7 +20,6 @@ export class Readiness {
   constructor(
     deadlines: Deadlines,
     private readonly settings: MemberSettings,
-    private readonly log: Logger,
   ) {
     this.conditions = new ConditionTimer(deadlines);
   }
@@ -41,12 +40,6 @@ export class Readiness {
     );
     const isApart = this.conditions.hasHeld('apart', !works && groupView.isApartFromMaster, ELECTION_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
-    this.set(hasAllParts && isWell && !groupView.isLeftOut);
-  }
-
-  private set(isReady: boolean): void {
-    if (isReady !== this.isReady)
-      this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
-    this.isReady = isReady;
+    this.isReady = hasAllParts && isWell && !groupView.isLeftOut;
   }
 }

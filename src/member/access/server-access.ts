@@ -1,0 +1,198 @@
+/** Brings the ledger to one server, opens its gate (instance/administration/access-gate.ts), and takes its changes to the group. */
+import { ServerLink } from './server-link.js';
+
+/** The way of one batch of the server. */
+type Work =
+  | { readonly kind: 'asking'; readonly batch: number; readonly round: number; readonly sinceMs: number }
+  | { readonly kind: 'deciding'; readonly batch: number; readonly refusal: string | null }
+  | { readonly kind: 'committing'; readonly batch: number }
+  | { readonly kind: 'done'; readonly batch: number; readonly problem: string | null };
+
+export interface ServerAccessContext {
+  readonly platform: Platform;
+  readonly ledger: Ledger;
+  readonly peers: Peers;
+  readonly schedule: Schedule;
+  readonly flagLines: readonly Assignment[];
+  onChange(): void;
+}
+
+/** What the servers of one member share. */
+export interface ChangeCoordinator {
+  requestTurn(access: ServerAccess): void;
+  releaseTurn(access: ServerAccess): void;
+  /** Null if the server has the turn. */
+  obstacleToTurn(access: ServerAccess, round: number): string | null;
+  takeFile(lines: readonly Assignment[], harmful: readonly Subject[]): void;
+  takeCommands(assignments: readonly Assignment[], done: (problem: string | null) => void): void;
+}
+
+export class ServerAccess {
+  /** Null without a server. */
+  link: ServerLink | null = null;
+
+  private readonly conditions: ConditionTimer<'alone'>;
+  private confirms: number | undefined;
+private runId = '';
+  private hasTakenEdits = false;
+  private work: Work | null = null;
+  /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
+  private inquiry: { readonly closing: number; readonly round: number } | null = null;
+  private keptReplicas: readonly string[] | undefined;
+
+  constructor(readonly name: MemberName, private readonly context: ServerAccessContext, private readonly coordinator: ChangeCoordinator) {
+    this.conditions = new ConditionTimer(context.schedule);
+  }
+
+  get hasWork(): boolean {
+    return this.work !== null || this.isGateClosed;
+  }
+
+  get isGateClosed(): boolean {
+    return this.link !== null && this.link.status?.doubt !== 0;
+  }
+
+  get report(): Pick<AccessReport, 'appliedLedger' | 'isInDoubt'> {
+    const { ledger } = this.context;
+    const { link } = this;
+    // A server starts with a closed gate.
+    const isApplied = link === null || link.server.run === 0 || link.status?.digest === ledger.digest;
+    return { appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null, isInDoubt: this.isGateClosed };
+  }
+
+/** Follows the member's server. Called before the member's report is used. */
+  attach(server: ServerProcess | null): void {
+    if (server !== (this.link?.server ?? null)) {
+      this.link?.close();
+      this.link = server && new ServerLink(server, this.context.flagLines, () => this.context.onChange());
+    }
+    this.link?.refresh();
+    const runId = this.link?.status?.runId ?? '';
+    if (runId === this.runId) return;
+    this.runId = runId;
+    this.hasTakenEdits = false;
+    this.work = this.inquiry = null;
+    this.coordinator.releaseTurn(this);
+  }
+
+  /** @param groupView that of this server; null before the member has a group */
+  reconcile(groupView: GroupView | null): void {
+    const status = this.link?.status ?? null;
+    this.confirms = groupView === null ? status?.doubt : this.inquire(groupView, status);
+    if (status !== null) this.advance(groupView, status);
+  }
+
+  /** Sends the results of {@link reconcile}, with the changes that the other servers have made meanwhile. */
+  instruct(groupView: GroupView | null): void {
+    const { ledger } = this.context;
+    const status = this.link?.status ?? null;
+const { link, work, confirms, keptReplicas } = this;
+    const isCutOff = groupView !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(groupView);
+    const instruction: Omit<Instruction, 'runId'> = {
+      ledger:
+        status === null || status.digest === ledger.digest
+          ? undefined
+          : {
+              digest: ledger.digest,
+              position: ledger.position,
+              changes: ledger.changesAfter(status.position),
+            },
+      confirms: confirms || undefined,
+      isCutOff: isCutOff || undefined,
+      turn: work?.kind === 'deciding' ? work : undefined,
+      outcome: work?.kind === 'done' ? work : undefined,
+      keptReplicas,
+    };
+    link?.tell(instruction, () => {
+      if (this.keptReplicas === keptReplicas) this.keptReplicas = undefined;
+      if (this.work === work && (work?.kind === 'deciding' || work?.kind === 'done')) this.work = null;
+    });
+  }
+
+  /** Disconnects the replicas that have logged in as members and are at other addresses. */
+  keepOnlyReplicas(addresses: readonly string[]): void {
+    this.keptReplicas = addresses;
+  }
+
+  /** Returns the closing of the gate that can end now. */
+  private inquire(groupView: GroupView, status: ServerStatus | null): number | undefined {
+    const { ledger, peers } = this.context;
+    const closing = status?.doubt ?? 0;
+    // A server that has opened its gate by itself has not compared its file with the changes.
+    if (closing === 0 && ledger.isInformed && (status === null || this.hasTakenEdits)) return undefined;
+    if (this.inquiry?.closing !== closing) {
+      this.inquiry = { closing, round: peers.beginRound() };
+      this.conditions.hasHeld('alone', false, 0);
+    }
+    const quorum = ownQuorum(groupView);
+    const heard = heardIn(groupView, this.inquiry.round);
+    const works = groupView.own.server?.counts === true && hasTried(groupView, quorum, this.inquiry.round);
+    const isAlone = !hasSilentReplica(quorum, heard, this.link?.server.view?.replicas ?? []);
+    const isSure =
+      hasAllChanges(quorum, heard) ||
+      (status?.isMaster !== true && hasOpenMaster(heard.slice(1))) ||
+      // A master that works without most members, as after `accept-loss`, goes on with the changes that the others have.
+      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, PROPAGATION_MS);
+    if (!isSure) return undefined;
+    ledger.noteInformed();
+    const lines = this.link?.files;
+    if (status !== null && lines && !this.hasTakenEdits)
+      this.coordinator.takeFile( lines, status.harmful);
+    this.hasTakenEdits = status !== null;
+    return closing;
+  }
+
+  private advance(groupView: GroupView | null, status: ServerStatus): void {
+    const { wantedBatch, batch, isOpen } = status;
+    const { work, context } = this;
+    const nowMs = context.platform.clock.monotonicMs();
+    if (batch !== null && (work === null || work.batch < batch.number)) {
+      this.commitBatch( batch.number, batch.assignments);
+    } else if (work === null && wantedBatch !== null) {
+      this.coordinator.requestTurn(this);
+      this.work = { kind: 'asking', batch: wantedBatch, round: context.peers.beginRound(), sinceMs: nowMs };
+      this.advance(groupView, status);
+    } else if (work?.kind === 'asking') {
+      const obstacle = this.obstacleToTurn(groupView, work.round);
+      if (obstacle?.isFinal === false && nowMs - work.sinceMs < CHANGE_TIMEOUT_MS) return;
+      const refusal = obstacle && `TRYAGAIN The change was not made, because ${obstacle.reason}`;
+      this.work = { kind: 'deciding', batch: work.batch, refusal };
+      if (refusal !== null) this.coordinator.releaseTurn(this);
+    } else if (work === null && !isOpen) {
+      this.coordinator.releaseTurn(this);
+    }
+  }
+
+  private obstacleToTurn(
+    groupView: GroupView | null,
+    round: number,
+  ): { reason: string; isFinal: boolean } | null {
+    if (groupView === null) return { reason: 'the group is not formed yet', isFinal: true };
+    const quorum = ownQuorum(groupView);
+    const heard = heardIn(groupView, round);
+    if (!hasAllChanges(quorum, heard)) {
+      const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
+      return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
+    }
+    const reason = this.coordinator.obstacleToTurn(this, round);
+ return reason === null ? null : { reason, isFinal: false };
+  }
+
+  private commitBatch( batch: number, assignments: readonly Assignment[]): void {
+    const work = { kind: 'committing', batch } as const;
+    this.work = work;
+    this.coordinator.takeCommands(assignments, (problem) => {
+      if (this.work !== work) return;
+      this.coordinator.releaseTurn(this);
+      this.work = { kind: 'done', batch, problem: problem && `INCOMPLETE ${problem}` };
+    });
+  }
+
+  }
+
+function isCutOffIn(groupView: GroupView): boolean {
+  const quorum = ownQuorum(groupView);
+  const count = quorum.filter((name) => groupView.reportOf(name) !== undefined).length;
+  return count < majorityOf(quorum.length) && !hasOpenMaster(groupView.others);
+}
+

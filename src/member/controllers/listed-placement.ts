@@ -1,0 +1,98 @@
+/** The placement of a `--cluster` member's node. The layout follows from the list of members (decisions/layout.ts). */
+import type { NodePlacement } from './cluster-controller.js';
+
+export class ListedPlacement implements NodePlacement {
+  private readonly conditions: ConditionTimer<'uneven'>;
+
+  constructor(private readonly context: ControllerContext) {
+    this.conditions = new ConditionTimer(context.schedule);
+  }
+
+  get wasPlaced(): boolean {
+    return this.context.folder.state.wasPlaced;
+  }
+
+  notePlaced(): void {
+    this.context.folder.save({ wasPlaced: true, isFounding: false }, () => undefined);
+  }
+
+  mayCopy(): boolean {
+    return true;
+  }
+
+  reconcile(groupView: GroupView, server: ServerProcess): Note[] {
+    const { own, list, group: { layout } } = groupView;
+    this.keepLayout(groupView, server.view?.nodes);
+    const shard = shardOf(layout, own.name);
+    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(groupView, layout, shard);
+    if (server.view !== null && this.conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS)) this.takeShardBack(server);
+    return [
+...this.rebalancingNotes(groupView, layout, shard),
+      ...(isUneven ? [unevenSpreadNote(own.name)] : []),
+      ...(shard === undefined && groupView.agreementOn(list) !== null
+        ? [
+            {
+              kind: 'information',
+              text: `${own.name} is a spare, because a new shard needs three${own.shardLabel === '' ? '' : ' with the same --shard'}.`,
+            } as const,
+          ]
+        : []),
+    ];
+    }
+
+/** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
+  private keepLayout(groupView: GroupView, nodes: readonly NodeView[] | undefined): void {
+    const { own, group, list } = groupView;
+    const { folder, log } = this.context;
+    const layouts = groupView.all.flatMap((report) => report.group?.layout ?? []);
+    let next = layouts.reduce((a, b) => (b.version > a.version ? b : a));
+    const agreed = groupView.agreementOn(list);
+    if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
+      next = nextLayout(next, list.names, zonesIn(groupView.all), labelsIn(groupView.all), (shard) =>
+        isDrained(groupView, shard, nodes),
+      );
+    }
+    if (next.version > (group.layout?.version ?? 0)) {
+      const shards = next.shards.map(({ members }) => members.join(' '));
+      folder.save({ group: { ...group, layout: next } }, () =>
+        log.notice(`The shards are: ${shards.join('; ')}.`),
+      );
+    }
+  }
+
+  private takeShardBack(server: ServerProcess): void {
+    this.context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
+    server.order(['CLUSTER', 'FAILOVER']);
+  }
+
+  private rebalancingNotes(groupView: GroupView, layout: Layout | null, shard: Shard | undefined): Note[] {
+    const { own } = groupView;
+    if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
+      return [];
+    const { list, name } = groupView.successors?.[0] ?? own;
+    const command = `vedette group rebalance ${name}`;
+    if (leavingShards(layout, list.names).includes(shard))
+      return isOwner(own)
+        ? [{ ...waiting(`The shard of ${own.name} leaves the cluster.`, 'To move its slots away:'), command }]
+        : [];
+    return isOwner(own)
+      ? []
+      : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
+  }
+
+  }
+
+/** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
+function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
+  const isInShard = (name: MemberName): boolean => shard.members.includes(name);
+  const otherIds = groupView.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
+  return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
+}
+
+function unevenSpreadNote(name: MemberName): Note {
+  return {
+    kind: 'information',
+    text: 'The masters are spread unevenly.',
+    detail: `The loss of one zone may stop the cluster until ${name} has taken its shard back.`,
+  };
+}

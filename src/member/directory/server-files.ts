@@ -1,0 +1,157 @@
+/** The files of one server: in its member's directory, or in that of its shard. */
+import { basename, dirname, join } from 'node:path';
+
+const PRIVATE = 0o600;
+const GROUP_FILE = 'durable-group.json';
+const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
+
+export class ServerFiles {
+/** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
+  private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
+
+  constructor(protected readonly disk: Disk, private readonly location: Pick<MemberSettings, 'directory' | 'config'>) {}
+
+configPath(kind: PartKind): string {
+    return join(this.location.directory, 'member', `${kind}.conf`);
+  }
+
+  writeConfig(kind: PartKind, lines: readonly string[], callback: (error: Error | null) => void): void {
+    const text = [
+      '# Written at each start. Put your own directives into the file of --config.',
+      ...lines,
+      '',
+    ].join('\n');
+    const writes = this.configWrites[kind];
+    const write = (): void =>
+      this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, (error) => {
+        writes.shift();
+        writes.at(0)?.();
+        callback(error);
+      });
+    if (writes.push(write) === 1) write();
+  }
+
+  /** The words of each line that a part has left in its file; empty without a file. Damaged lines are left out. */
+  savedConfig(kind: PartKind): string[][] {
+    const lines = this.textOf(this.configPath(kind))?.split('\n') ?? [];
+    return lines.map((line) => (line.startsWith('#') ? [] : (splitWords(line) ?? []))).filter(isSoundLine);
+  }
+
+  /** Changes a file, if it exists. @throws the system's error */
+  rewrite(path: string, change: (text: string) => string): void {
+    const text = this.textOf(path);
+    if (text !== null) this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE);
+  }
+
+  /** As {@link rewrite}, for the files of {@link voterPaths}. */
+  rewriteVotes(change: (text: string) => string): void {
+    for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
+  }
+
+  get groupFilePath(): string {
+    return join(this.location.directory, GROUP_FILE);
+  }
+
+  /** The files with the addresses of a durable group's voters. */
+  get voterPaths(): string[] {
+    return [this.groupFilePath, join(this.location.directory, MEMBER_DIRECTORY, 'witness.json')];
+  }
+
+  get nodesPath(): string {
+    return join(this.location.directory, 'nodes.conf');
+  }
+
+  get hasLog(): boolean {
+    const { manifestFile, oldLogFile } = this.location.config;
+    return this.has(manifestFile) || this.has(oldLogFile);
+  }
+
+  /** A first start leaves the first base and an empty increment. */
+  get hasLoggedWrites(): boolean {
+    return this.logPaths().some((path) => {
+      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
+      return kind === 'base'
+        ? sequence !== '1'
+        : kind === 'incr' && this.disk.statusSync(path)?.sizeBytes !== 0;
+    });
+  }
+
+  /** The files of the log with this manifest, also if the manifest is missing. */
+  logPaths(manifestFile = this.location.config.manifestFile): string[] {
+    const logDirectory = join(this.location.directory, dirname(manifestFile));
+    if (this.disk.statusSync(logDirectory)?.isDirectory !== true) return [];
+    return this.disk
+      .listDirectorySync(logDirectory)
+      .filter((name) => name.startsWith(basename(manifestFile, '.manifest')))
+      .map((name) => join(logDirectory, name));
+  }
+
+  get hasSnapshot(): boolean {
+    return this.has(this.location.config.snapshotFile);
+  }
+
+  get hasNodesFile(): boolean {
+    return this.has('nodes.conf');
+  }
+
+  /** Whether the server has been a member of a durable group. */
+  get hasGroupRecord(): boolean {
+    const text = this.textOf(join(this.location.directory, GROUP_FILE));
+    return text !== null && (parseState(text)?.record ?? null) !== null;
+  }
+
+  /** Imported data may come from another durable group. With its file the server would wait for that group's members. */
+  setGroupFileAside(): void {
+    const path = join(this.location.directory, GROUP_FILE);
+    if (this.has(GROUP_FILE)) this.disk.renameSync(path, `${path}.former`);
+  }
+
+  private has(name: string): boolean {
+    return this.disk.statusSync(join(this.location.directory, name)) !== null;
+  }
+
+  protected textOf(path: string): string | null {
+    return textIn(this.disk, path);
+  }
+
+  }
+
+/** Moves a file, or a directory with its contents. @throws the system's error */
+export function moveTree(disk: Disk, from: string, to: string): void {
+  if (disk.statusSync(from)?.isDirectory !== true) return disk.renameSync(from, to);
+  disk.makeDirectorySync(to);
+  for (const name of disk.listDirectorySync(from)) moveTree(disk, join(from, name), join(to, name));
+  disk.removeTreeSync(from);
+}
+
+/** The time as a part of a file's name. */
+export function timestampOf(nowMs: number): string {
+  return new Date(nowMs).toISOString().replace(/[-:]/g, '');
+}
+
+/** Null without a file. A file on a bad sector is as good as an empty one. */
+export function textIn(disk: Disk, path: string): string | null {
+  if (disk.statusSync(path) === null) return null;
+  try {
+    return textOfReplacedFile(disk.readFileSync(path)).latin1Slice();
+  } catch (error) {
+    if (isSystemError(error) && 'code' in error && error.code === 'EIO') return '';
+    throw error;
+  }
+}
+
+/** The lines that a part's next start takes over. With a damaged one it would not start. */
+const KEPT_LINES: Readonly<Record<string, RegExp>> = {
+  replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
+  'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,
+  'sentinel config-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
+  'sentinel term': /^\S+ \S+ mymaster \d{1,15}$/,
+  'sentinel monitor': /^\S+ \S+ mymaster [\w.:%-]+ \d{5} \d+$/,
+  'sentinel known-sentinel': /^\S+ \S+ mymaster [\w.:%-]+ \d{5}( [0-9a-f]{40})?$/,
+};
+
+function isSoundLine(words: readonly string[]): boolean {
+  const key = words[0] === 'sentinel' ? `sentinel ${words[1]}` : words[0];
+  return words.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(words.join(' ')));
+}
+

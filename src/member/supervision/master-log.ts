@@ -1,0 +1,37 @@
+/** Logs the changes of the master of one server's group or shard, and warns of an outage. */
+import { reasonIn } from '../model/note-kinds.js';
+
+export class MasterLog {
+private master: MemberName | null = null;
+  private outageSinceMs: number | null = null;
+  private hasWarnedOfOutage = false;
+  
+constructor(private readonly context: PartContext) {}
+
+reconcile(groupView: GroupView): void {
+    const { own, shard, list } = groupView;
+    if (shard.members.length === 0) return;
+    const { settings, folder, schedule, log } = this.context;
+ const memberOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
+ const subject = settings.shardName ?? (list.isCluster ? 'this shard' : 'the group');
+    const nowMs = schedule.monotonicMs();
+    const master = shard.isWritable && shard.leader !== null ? memberOf(shard.leader.name) : null;
+    if (master !== null) {
+      if (master !== this.master || this.hasWarnedOfOutage) {
+        const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
+        log.notice(`The master of ${subject} is ${master}${former}.`);
+      }
+      [this.master, this.outageSinceMs, this.hasWarnedOfOutage] = [master, null, false];
+      return;
+    }
+    const limitMs = this.master === null ? WARNING_DELAY_MS : settings.downAfterMs + FAILOVER_MARGIN_MS;
+    if (this.hasWarnedOfOutage || nowMs - (this.outageSinceMs ??= nowMs) < limitMs) return;
+    this.hasWarnedOfOutage = true;
+    const sentences = [
+      `This member finds no master of ${subject} that takes writes.`,
+      ...(own.typedNotes ?? []).map(reasonIn),
+      `\`vedette status ${memberOf(own.name)}\` tells the next step.`,
+    ];
+    log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
+  }
+}

@@ -1,0 +1,153 @@
+/** The server of one shard on this machine: a supervisor with the shard's name, ports, directory and memory limit. */
+import { join } from 'node:path';
+
+export class ShardServer implements NodePlacement {
+  readonly supervisor: Supervisor;
+  hasCopyTurn = false;
+  /** With the names of servers. */
+  notes: readonly Note[] = [];
+  /** The shard has had no master for longer than a failover takes. */
+  isShardDown = false;
+
+  private readonly conditions: ConditionTimer<SwitchoverReason | 'down'>;
+  private askedToCopyAtMs = -Infinity;
+  private failure: Trouble | undefined;
+
+  /** @param member the context of the whole member */
+  constructor(
+    private readonly member: SupervisorContext,
+    readonly shard: ShardId,
+    list: MemberList,
+  ) {
+    const { machine, settings, folder, peers, schedule } = member;
+    const name = shardName(shard);
+    const machineOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
+    const context: SupervisorContext = {
+      ...member,
+      settings: { ...settings, list, self: serverName(settings.self, shard.number), shardName: name, directory: folder.directoryOf(shard) },
+      serverFiles: folder.filesOf(shard),
+      log: machine.logOf('member', name),
+      machine: {
+        platform: machine.platform,
+        network: machine.network,
+        logOf: (part) => machine.logOf(part, name),
+        startProcess: (kind, path, onExit) => machine.startProcess(kind, path, onExit, shard),
+      },
+      peers: {
+        roundTripMs: (server) => peers.roundTripMs(machineOf(server)),
+        clockOffsetMs: (server) => peers.clockOffsetMs(machineOf(server)),
+        listen: (server, listener) => peers.listen(machineOf(server), listener),
+      },
+      // The member goes on for its other shards, and keeps restarting this server.
+      onFailure: ({ message }) => {
+        this.failure = { title: 'A server keeps exiting', text: `At ${settings.self} ${message}`, command: null };
+      },
+    };
+    this.supervisor = new Supervisor(context, new Repair(context));
+    this.conditions = new ConditionTimer(schedule);
+  }
+
+  get wasPlaced(): boolean {
+    return this.member.folder.state.shards?.some((each) => isSameShard(each, this.shard) && each.wasPlaced) === true;
+  }
+
+  /** The server waits for its first copy of the shard, or is receiving a full one. */
+  get needsCopyTurn(): boolean {
+    const { server } = this.supervisor;
+    const isRecent = this.member.schedule.monotonicMs() - this.askedToCopyAtMs < RETRY_MS;
+    const view = server?.view ?? null;
+    if (view === null) return this.hasCopyTurn && server?.isRunning === true;
+    return !view.shared.counts && (isRecent || view.info.get('master_sync_in_progress') === '1');
+  }
+
+  get needsRewriteTurn(): boolean {
+    return this.hasFlag('aof_rewrite_waiting') || this.hasFlag('aof_rewrite_in_progress');
+  }
+
+  notePlaced(): void {
+    const { folder } = this.member;
+    const shards = folder.state.shards?.map((each) => (isSameShard(each, this.shard) ? { ...each, wasPlaced: true } : each));
+    folder.save({ shards, isFounding: false }, () => undefined);
+  }
+
+  /** A master that lacks replicas takes no writes, so its shard does not wait. */
+  mayCopy(master: Report): boolean {
+    this.askedToCopyAtMs = this.member.schedule.monotonicMs();
+    return this.hasCopyTurn || !isOwner(master) || master.server?.counts !== true;
+  }
+
+  reconcile(groupView: GroupView, server: ServerProcess): Note[] {
+    const { conditions } = this;
+    const reason = switchoverReason(groupView);
+    const isDrainDue = conditions.isDue('drain', reason === 'drain', ELECTION_MS);
+    if (conditions.isDue('spread', reason === 'spread', FAILBACK_DELAY_MS) || isDrainDue) {
+      const cause = isDrainDue ? "because its master's machine gives it up" : 'to spread the masters evenly';
+      this.supervisor.context.log.notice(`Taking over ${shardName(this.shard)}, ${cause}.`);
+      server.order(['CLUSTER', 'FAILOVER']);
+    }
+    return [];
+  }
+
+  /** @throws the system's error */
+  supervise(groupView: GroupView, { memoryDivisor }: NamedShard, hasRewriteTurn: boolean): void {
+    const { supervisor } = this;
+    const { context } = supervisor;
+    const { settings } = context;
+    settings.list = groupView.list;
+    if (supervisor.controller === null) {
+      context.machine.platform.disk.makeDirectorySync(join(settings.directory, MEMBER_DIRECTORY));
+      supervisor.controller = new ClusterController(context, this);
+      // The view does not have the controller's report yet.
+      return context.onChange();
+    }
+    supervisor.server?.ensure('memory', ['CONFIG', 'SET', 'maxmemory-divisor', String(memoryDivisor)]);
+    supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', hasRewriteTurn ? 'allow' : 'defer']);
+    supervisor.reconcile(groupView);
+    if (supervisor.readiness.isReady) this.failure = undefined;
+    this.notes = supervisor.condition?.notes.map((note) => ({ ...note, command: note.command && this.withMemberNames(note.command) })) ?? [];
+    const isLoading = supervisor.server?.isRunning === true && supervisor.server.view === null;
+    const isDown = !groupView.shard.isWritable && !isLoading;
+    this.isShardDown = this.conditions.hasHeld('down', isDown, settings.downAfterMs + FAILOVER_MARGIN_MS);
+  }
+
+  describe(isRunning: boolean): ShardServerReport {
+    const { supervisor, shard, notes } = this;
+    return { shard, typedNotes: notes, ...supervisor.access.report, ...supervisor.describe(isRunning), trouble: this.trouble };
+  }
+
+  /** The notes as the member's log and report have them. A weakness or a bad link is the machine's, and appears once. */
+  get memberNotes(): Note[] {
+    const { trouble } = this;
+    const name = shardName(this.shard);
+    const memberOf = (server: MemberName): MemberName => memberOfServer(this.member.folder.state.group, server);
+    return [...(trouble === undefined ? [] : [noteOf(trouble)]), ...this.notes].map(({ loss, ...note }) => {
+      const isOfMachine = note.kind === 'weakness' || note.kind === 'fault';
+      return {
+        ...note,
+        shard: isOfMachine ? undefined : name,
+        text: `${isOfMachine ? '' : `${name}: `}${this.withMemberNames(note.text)}`,
+        detail: note.detail && this.withMemberNames(note.detail),
+        loss: loss && {
+          ...loss,
+          empty: loss.empty.map(memberOf),
+          newcomers: loss.newcomers.map(memberOf),
+          outdated: loss.outdated?.map(memberOf),
+          silent: loss.silent.map(memberOf),
+          best: loss.best && memberOf(loss.best),
+        },
+      };
+    });
+  }
+
+  private get trouble(): Trouble | undefined {
+    return this.supervisor.repair.trouble ?? this.failure;
+  }
+
+  private withMemberNames(text: string): string {
+    return text.replaceAll(/[\w.:%[\]-]+:\d+/g, (word) => (isMemberName(word) ? memberOfServer(this.member.folder.state.group, word) : word));
+  }
+
+  private hasFlag(field: string): boolean {
+    return this.supervisor.server?.view?.info.get(field) === '1';
+  }
+}

@@ -1,0 +1,171 @@
+/** The servers of a member with `--shards`. It starts and removes them as the committed layout says. */
+import { Servers } from './servers.js';
+
+export class ShardServers extends Servers {
+  readonly single = null;
+  readonly layouts = new LayoutController(this.context.folder, this.context.log, this.context.schedule);
+
+  /** One for each shard in the member's state, by its number. */
+  private readonly servers = new Map<number, ShardServer>();
+  private readonly removals = new Map<ShardServer, 'stopping' | 'deleted' | 'kept'>();
+  private readonly copyTurn = new Turn<ShardServer>(HEAVY_WORK_TURN_MS);
+  private readonly rewriteTurn = new Turn<ShardServer>(HEAVY_WORK_TURN_MS);
+  private seededVersion = 0;
+
+  constructor(context: ServersContext) {
+    super(context);
+    this.openServers();
+  }
+
+  get supervisors(): readonly Supervisor[] {
+    return this.placed.map(({ server }) => server.supervisor);
+  }
+
+  describe(isRunning: boolean): ServersReport {
+    const { folder, repair } = this.context;
+    const servers = [...this.servers.values()].map((server) => server.describe(isRunning));
+    return {
+      isReady: this.isReady,
+      hasData: servers.some(({ hasData }) => hasData),
+      hasFailingDisk: repair.hasFailingDisk,
+      hasDamagedFiles: repair.isDamaged,
+      server: null,
+      sentinel: null,
+      servers,
+      layoutVote: folder.state.layoutVote,
+    };
+  }
+
+  override begin(group: Group): void {
+    const { settings, log } = this.context;
+    const layout = shardedLayoutOf(group);
+    if (layout !== null && shardCountOf(layout) !== settings.list.shardCount)
+      log.notice(`The number of shards is ${shardCountOf(layout)}. --shards applies only to a new group; \`vedette group reshard\` changes it.`);
+    super.begin(group);
+  }
+
+  protected override get supervisorsToStop(): readonly Supervisor[] {
+    return [...this.servers.values()].map(({ supervisor }) => supervisor);
+  }
+
+  protected supervise(views: ServerViews): { isReady: boolean; notes: readonly Note[] } {
+    const { member } = views;
+    const { repair, schedule } = this.context;
+    const layout = shardedLayoutOf(member.group);
+    invariant(layout !== null, 'a member with --shards has a sharded layout');
+    if (layout.version !== this.seededVersion) this.proxy?.useCluster(clusterSeeds(member.list, member.group));
+    this.seededVersion = layout.version;
+    repair.check.reconcile(false);
+    this.layouts.reconcile(member, layout);
+    this.openServers();
+    const problems = this.noteFailure(() => this.followLayout(layout));
+
+    const { placed, copyTurn, rewriteTurn } = this;
+    const servers = placed.map(({ server }) => server);
+    copyTurn.update(servers.filter(({ needsCopyTurn }) => needsCopyTurn), schedule.monotonicMs());
+    rewriteTurn.update(servers.filter(({ needsRewriteTurn }) => needsRewriteTurn), schedule.monotonicMs());
+    const notes = placed.flatMap(({ server, shard }) => {
+      const view = views.of(server.supervisor.name);
+      invariant(view !== undefined, 'each server of the layout has a view');
+      server.hasCopyTurn = copyTurn.holder === server;
+      return [...this.noteFailure(() => server.supervise(view, shard, rewriteTurn.holder === server)), ...server.memberNotes];
+    });
+    return { isReady: this.judgeReadiness(views, servers), notes: [...problems, ...notes, ...layoutNotes(member, layout)] };
+  }
+
+  /** The servers that the stored layout has on this machine. */
+  private get placed(): { readonly server: ShardServer; readonly shard: NamedShard }[] {
+    const { folder, settings } = this.context;
+    return (shardedLayoutOf(folder.state.group)?.shards ?? []).flatMap((shard) => {
+      const server = this.servers.get(shard.number);
+      const isCurrent = server !== undefined && isSameShard(server.shard, shard) && !this.removals.has(server);
+      return isCurrent && hostsOf(shard).includes(settings.self) ? { server, shard } : [];
+    });
+  }
+
+  /**
+   * A rollout must wait for all servers of a member. But one shard that is down must not take every member out of a load balancer,
+   * and a member serves clients through its proxy while some of its own servers do not work.
+   */
+  private judgeReadiness({ member, own }: ServerViews, servers: readonly ShardServer[]): boolean {
+    if (this.proxy === null || this.proxy.isRefusing || this.context.repair.hasFailingDisk) return false;
+    const isServerReady = ({ supervisor }: ShardServer): boolean => supervisor.readiness.isReady;
+    const serves = servers.some(isServerReady) || (member.hasMajority && member.shards.some(({ isWritable }) => isWritable));
+    if (this.isReady || !serves) return serves;
+    return this.proxy.isReady && servers.length === own.length && servers.every((server) => isServerReady(server) || server.isShardDown);
+  }
+
+  private openServers(): void {
+    const { group, shards = [] } = this.context.folder.state;
+    const list = projectionIn(group)?.list;
+    for (const { number, since } of shards)
+      if (list !== undefined && !this.servers.has(number)) this.servers.set(number, new ShardServer(this.shared, { number, since }, list));
+  }
+
+  /** The state names a shard from before its directory is created until that is gone. @throws the system's error */
+  private followLayout(layout: ShardedLayout): void {
+    const { folder, settings } = this.context;
+    const { shards = [], formerName } = folder.state;
+    const isHostedBy = (name: MemberName | undefined, id: ShardId): boolean =>
+      layout.shards.some((shard) => isSameShard(shard, id) && hostsOf(shard).some((host) => host === name));
+    for (const server of this.servers.values()) {
+      // A renamed member keeps its data until the layout has replaced its former name.
+      const isAwaited = server.supervisor.controller === null && isHostedBy(formerName, server.shard);
+      if (!isHostedBy(settings.self, server.shard) && !isAwaited && !this.removals.has(server)) this.remove(server);
+    }
+    const ended = [...this.removals].filter(([, state]) => state !== 'stopping');
+    const added = layout.shards.filter((shard) => hostsOf(shard).includes(settings.self) && !this.servers.has(shard.number));
+    if (folder.pending !== null || ended.length + added.length === 0) return;
+    for (const [{ shard }, state] of ended)
+      if (state === 'kept') this.setAside(shard, 'still had slots');
+      else this.context.machine.platform.disk.removeTreeSync(folder.directoryOf(shard));
+    for (const shard of added) this.setAside(shard, 'is not from this group');
+    const kept = shards.filter((each) => !ended.some(([{ shard }]) => isSameShard(shard, each)));
+    folder.save({ shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] }, () => {
+      for (const [server] of ended) {
+        this.removals.delete(server);
+        this.servers.delete(server.shard.number);
+      }
+    });
+  }
+
+  private remove(server: ShardServer): void {
+    const { supervisor, shard } = server;
+    const { machine, serverFiles, log, onChange } = supervisor.context;
+    const hasSlots = (supervisor.server?.view?.shared.node?.slots ?? 0) > 0;
+    // Deleting a large file synchronously would delay the machine's heartbeat. The removal of the directory reports a failure.
+    const paths = hasSlots ? [] : serverFiles.logPaths();
+    const deleteNext = (): void => {
+      const path = paths.pop();
+      if (path !== undefined) return machine.platform.disk.unlink(path, deleteNext);
+      this.removals.set(server, hasSlots ? 'kept' : 'deleted');
+      onChange();
+    };
+    log.notice(`Removing the server and the files of ${shardName(shard)}, because the layout no longer places it here.`);
+    this.removals.set(server, 'stopping');
+    supervisor.close();
+    supervisor.stop(deleteNext);
+  }
+
+  /** @throws the system's error */
+  private setAside(shard: ShardId, reason: string): void {
+    const { folder, machine, log } = this.context;
+    const directory = folder.directoryOf(shard);
+    const files = folder.filesOf(shard);
+    if (!files.hasLog && !files.hasNodesFile && !files.hasGroupRecord) return;
+    const target = `${directory}.former-${timestampOf(machine.platform.clock.nowMs())}`;
+    moveTree(machine.platform.disk, directory, target);
+    log.warning(`${directory} ${reason}, so it was moved to ${target}.`);
+  }
+
+  /** A directory that cannot be used stops only its own shard. The next reconciliation tries again. */
+  private noteFailure(work: () => void): Note[] {
+    try {
+      work();
+      return [];
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return [{ kind: 'problem', text: `${this.context.settings.self} cannot use the directory of a shard: ${error.message}.` }];
+    }
+  }
+}

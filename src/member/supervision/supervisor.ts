@@ -1,0 +1,145 @@
+/** All that a member has once for each server: its controller, its watches, its repair, its fitness and its access gate. */
+import { Readiness } from './readiness.js';
+
+/** What a member shares with its supervisors. For a shard, the settings, the files and the log are those of its server. */
+export interface SupervisorContext extends Omit<ControllerContext, 'serverWatch' | 'mayStart' | 'configurationFacts'> {
+  readonly peers: PeerMachines;
+  readonly administrator: Administrator;
+  readonly passwords: Passwords;
+}
+
+export class Supervisor {
+  /** Null while the member takes no part in its group. */
+  controller: Controller | null = null;
+  /** The result of the last reconciliation. */
+  condition: Condition | null = null;
+  readonly context: ControllerContext;
+  readonly access: ServerAccess;
+  readonly serverWatch: ServerWatch;
+  readonly fitness: FitnessController;
+  readonly readiness: Readiness;
+
+  private readonly masterWatch: MasterWatch | null;
+  private readonly busyRelay: BusyRelay;
+  private readonly masterLog: MasterLog;
+  private readonly administrator: Administrator;
+
+  constructor(
+    shared: SupervisorContext,
+    readonly repair: Repair,
+  ) {
+    const { machine, settings, log, schedule, users, passwords, peers } = shared;
+    this.serverWatch = new ServerWatch(machine.platform, settings, log, schedule);
+    this.context = {
+      ...shared,
+      serverWatch: this.serverWatch,
+      // ACL LIST shows hashes, and that of the password is enough to join the group.
+      configurationFacts: () => ({
+        settings,
+        users,
+        passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
+      }),
+      mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),
+    };
+    this.administrator = shared.administrator;
+    this.access = shared.administrator.addServer(settings.self);
+    this.fitness = new FitnessController(this.context, peers);
+    this.readiness = new Readiness(schedule, settings);
+    this.masterWatch = settings.watchesMachines === true ? new MasterWatch(shared) : null;
+    this.busyRelay = new BusyRelay(settings);
+    this.masterLog = new MasterLog(this.context);
+  }
+
+  get name(): MemberName {
+    return this.context.settings.self;
+  }
+
+  get server(): ServerProcess | null {
+    return this.controller?.server ?? null;
+  }
+
+  /** @param isRunning the member has neither retired nor begun to stop */
+  describe(isRunning: boolean): ServerReport & Pick<Report, 'sentinel' | 'onlyJob'> {
+    const { repair, serverWatch } = this;
+    const { settings, serverFiles } = this.context;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    const view = this.server?.view ?? undefined;
+    const parts = this.controller?.describe() ?? {
+      hasData: !isWitness && isRunning && (serverFiles.hasLog || serverFiles.hasSnapshot),
+      server: null,
+      sentinel: null,
+    };
+    return {
+      isReady: this.readiness.isReady,
+      trouble: repair.trouble ?? undefined,
+      hasFailingDisk: repair.hasFailingDisk,
+      isFsyncOverdue: repair.isFsyncOverdue || undefined,
+      hasDamagedFiles: repair.isDamaged,
+      silenceLimitMs: this.masterWatch?.limitMs,
+      fitness: this.fitness.report,
+      overload: view && (serverWatch.overload ?? queueOverloadIn(view.info)),
+      ...serverWatch.report,
+      ...parts,
+      hasData: parts.hasData && !repair.isDamaged,
+    };
+  }
+
+  /** @param isQuiet the group is healthy, and the member's proxy has no clients */
+  heartbeat(isRunning: boolean, isQuiet: boolean): void {
+    if (this.controller === null) return;
+    this.controller.heartbeat();
+    if (isRunning) this.repair.check.reconcile(false);
+    this.fitness.heartbeat(isQuiet);
+  }
+
+  /** Clients wait for this work, so it goes on during a stop. */
+  followMaster(groupView: GroupView): void {
+    const { controller } = this;
+    this.masterWatch?.reconcile(groupView, controller);
+    controller?.followLeader?.(groupView);
+    if (controller !== null) this.fitness.clock.reconcile(groupView, controller.server);
+  }
+
+  /** Notices a slow or stuck server, and tells it of the others. Returns its updated report. @param fellows all other servers */
+  watch(report: Report, fellows: readonly Report[]): Report {
+    const { server, serverWatch, busyRelay } = this;
+    const shard = shardOf(report.group?.layout ?? null, report.name);
+    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
+    serverWatch.reconcile(report.server, mates);
+    const own = { ...report, ...serverWatch.report };
+    if (server === null) return own;
+    busyRelay.relayHeartbeats(server, fellows);
+    busyRelay.sendLimits(server, [own, ...fellows], mates);
+    busyRelay.interruptIf(serverWatch.isOverdue, server);
+    return own;
+  }
+
+  reconcile(groupView: GroupView): void {
+    const { controller, repair, fitness } = this;
+    if (controller === null) return;
+    const condition = controller.reconcile(groupView);
+    repair.reconcile(groupView, controller.server, controller.hasAllParts);
+    const notes = [...condition.notes, ...fitness.reconcile(groupView, controller.server), ...fitness.clock.notes];
+    this.condition = { ...condition, notes };
+    this.masterLog.reconcile(groupView);
+    this.readiness.judge(groupView, condition, {
+      hasAllParts: controller.hasAllParts && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
+      isGateClosed: this.access.isGateClosed,
+    });
+  }
+
+  /** Ends the server. A master hands over first. */
+  stop(callback: () => void): void {
+    this.readiness.isReady = false;
+    this.condition = null;
+    this.fitness.suspend();
+    if (this.controller === null) callback();
+    else this.controller.stop(callback);
+  }
+
+  close(): void {
+    this.fitness.close();
+    this.masterWatch?.close();
+    this.administrator.removeServer(this.access);
+  }
+}
