@@ -120,7 +120,7 @@ test('the buttons freeze, restart and cut off, and a node that is cut off begins
     expect(await press('cut', first)).toBe(200);
     await expect
       .poll(async () => (await vedette('status', '--cluster', first)).output, WAIT)
-      .toContain('holds');
+      .toContain('considers');
     await expect.poll(rowOf(first), WAIT).toMatchObject({ state: 'suspected' });
     await expect.poll(open, WAIT).toEqual([first]);
     expect(await press('heal', first)).toBe(200);
@@ -193,5 +193,9 @@ test('a master is killed by its button, and each phase appears', async () => {
     `ms127.0.0.1:${sentinelPort} wins`,
   );
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
+  await page.setViewportSize({ width: 1400, height: 900 });
+  await page.evaluate("document.querySelector('aside').style.height = '5000px'");
+  const load = await page.locator('.cards').first().boundingBox();
+  expect(load!.y + Number(await page.evaluate('scrollY')), 'the load is beside a long sidebar').toBeLessThan(5000);
   expect(errors).toEqual([]);
 });

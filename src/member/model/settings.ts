@@ -83,6 +83,7 @@ export interface OperatorConfig {
   readonly snapshotFile: string;
   readonly oldLogFile: string;
   readonly manifestFile: string;
+  readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
 }
 

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { codeBlocks, headingsIn, ROOT, textOf } from '../../support/documentation.js';
+import { codeBlocks, headingAt, ROOT, textOf } from '../../support/documentation.js';
 
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(ROOT, folder))
@@ -47,10 +47,7 @@ function brokenLinks(page: string, text: string): string[] {
     const [file = '', anchor] = link.split('#');
     const target = file === '' ? page : join(dirname(page), file);
     if (!existsSync(join(ROOT, target))) return true;
-    return (
-      anchor !== undefined &&
-      !headingsIn(file === '' ? text : textOf(target)).some((heading) => heading.anchor === anchor)
-    );
+    return anchor !== undefined && headingAt(file === '' ? text : textOf(target), anchor) === undefined;
   });
 }
 
@@ -105,6 +102,8 @@ describe.each(['README.md', ...GUIDES, ...REFERENCE, ...INTERNALS])('%s', (page)
   test('names only npm scripts and files that exist', () => {
     for (const [, name] of textOf(page).matchAll(/npm run ([a-z:-]+)/g))
       expect(Object.keys(scripts)).toContain(name);
+    for (const [, name] of textOf(page).matchAll(/npm run bench -- ([a-z-]+)/g))
+      expect(existsSync(join(ROOT, `test/bench/${name}.mjs`)), name).toBe(true);
     for (const [, path] of textOf(page).matchAll(/node ((?:test|scripts)\/\S+\.mjs)/g))
       expect(existsSync(join(ROOT, path)), path).toBe(true);
   });
