@@ -159,8 +159,7 @@ export class Front {
     this.settings = { ...this.settings, list };
     this.members = list.names;
     this.peers.watch(list.names);
-    if (this.keyring === null) this.proxy.useSeeds(list.names.map((name) => addressOf(name, 'clients')));
-    else this.replaceProxy();
+    if (this.keyring !== null) this.replaceProxy();
     this.keyring = null;
   }
 
@@ -215,7 +214,7 @@ export class Front {
   private reconcile(): void {
     if (!this.isListening) return;
     const { contacts } = this.peers;
-    this.followKeyrings([...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []));
+    const isNewGroup = this.followKeyrings([...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []));
     const sources = [...contacts.values()].flatMap((contact) =>
       contact.kind === 'answered' &&
       this.keyring !== null &&
@@ -227,12 +226,21 @@ export class Front {
       this.members = [
         ...new Set([this.settings, ...sources.map(({ report }) => report)].flatMap(({ list }) => list.names)),
       ];
-    this.addresses?.follow(contacts, this.members);
+    this.followLayouts(sources.map(({ report }) => report));
+ if (isNewGroup) this.proxy.findServers();
+ this.addresses?.follow(contacts, this.members);
     if (this.keyring !== null) this.followRoutings(sources.map(({ routing }) => routing));
     this.judgeReadiness(sources.map(({ routing }) => routing));
     this.chooseMembers(sources.filter(({ routing }) => routing.isReliable).map(({ report }) => report.name));
     this.explainWait(contacts);
     for (const subscriber of this.subscribers) subscriber();
+  }
+
+  /** The members tell whether the group is sharded, and where its servers are. */
+  private followLayouts(reports: readonly Report[]): void {
+    const versionOf = ({ group }: Report): number => group?.layout?.version ?? 0;
+    const newest = reports.toSorted((a, b) => versionOf(b) - versionOf(a)).at(0);
+    if (newest?.list.isCluster === true && newest.group !== null) this.proxy.useCluster(clusterSeeds(newest.list, newest.group));
   }
 
   private followRoutings(routings: readonly Routing[]): void {
@@ -297,11 +305,11 @@ export class Front {
   /** The reason why this proxy's own settings do not fit a member. */
   private mismatchWith(contact: Contact): string | null {
     if (contact.kind === 'wrong-password') return contact.reason;
-    const { isCluster } = this.settings.list;
-    if (contact.kind !== 'answered' || contact.report.list.isCluster === isCluster) return null;
-    return isCluster
-      ? 'it belongs to no cluster, but this proxy has the option cluster'
-      : 'it belongs to a cluster, so this proxy needs the option cluster';
+    if (contact.kind !== 'answered') return null;
+    const { list, proxy } = this.settings;
+    if (contact.report.list.isCluster)
+      return proxy?.replicaPort === undefined ? null : 'its group is sharded, and a replica port does not work with shards';
+    return list.isCluster ? 'it belongs to no cluster, but this proxy has the option cluster' : null;
   }
 
   private noteOn(name: MemberName, contact: Contact): Note | null {
@@ -318,7 +326,8 @@ export class Front {
     return contact.keyring ?? firstKeyring(this.machine.platform.hash, contact.secret);
   }
 
-  private followKeyrings(keyrings: readonly Keyring[]): void {
+  /** Returns true when the proxy has got the login of a new group. */
+ private followKeyrings(keyrings: readonly Keyring[]): boolean {
     this.keyring &&= keyrings.reduce((a, b) => (isLater(b, a) ? b : a), this.keyring);
     // All members may have been set up anew. Then their secret has another origin.
     const [keyring] = keyrings;
@@ -326,11 +335,11 @@ export class Front {
       keyring !== undefined &&
       keyring.origin !== this.keyring?.origin &&
       keyrings.every(({ origin }) => origin === keyring.origin);
-    if (!isNew || this.proxy.isReady) return;
+    if (!isNew || this.proxy.isReady) return false;
     if (this.keyring !== null) this.replaceProxy();
     this.keyring = keyring;
     this.proxy.explainWait('The members have not named a master yet.');
-    this.proxy.findServers();
+ return true;
   }
 
   /** The sessions and logins of the clients mean nothing to another group. The ports stay, also if the system has chosen them. */

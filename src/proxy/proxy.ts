@@ -45,7 +45,7 @@ export class Proxy {
   private readonly context: ProxyContext;
   private readonly failureLog: FailureLog;
   /** The destination of the main port. */
-  private readonly servers: MasterRoute | ShardMap;
+  private servers: MasterRoute | ShardMap;
   private readonly visibleIds = new VisibleIds();
   private replicaRoute: ReplicaRoute | null = null;
   private readonly clients = new Set<AcceptedClient>();
@@ -137,9 +137,20 @@ export class Proxy {
     this.servers.start();
   }
 
-  /** Replaces the nodes of the setting `cluster`, before {@link findServers}. */
-  useSeeds(seeds: readonly HostAndPort[]): void {
-    if (this.servers instanceof ShardMap) this.servers.seeds = seeds;
+  /**
+   * Sets the nodes at which the cluster is searched. Before {@link findServers} this also turns the proxy of a group into that of a
+   * cluster, and its waiting clients keep their connections and commands.
+   */
+  useCluster(seeds: readonly HostAndPort[]): void {
+    if (this.servers instanceof ShardMap) return void (this.servers.seeds = seeds);
+    const waiting = [...this.clients].flatMap((client) => client.surrender() ?? []);
+    this.servers.stop();
+    this.servers = new ShardMap(this.context, seeds, () => this.tellClients());
+    this.counters.connections -= waiting.length;
+    for (const { connection, input } of waiting) {
+      this.accept(connection, this.servers);
+      if (input.length > 0) connection.handler.onData(input);
+    }
   }
 
   /** Gives the reason for the errors of commands that have waited too long before {@link findServers}. */
@@ -229,7 +240,7 @@ export class Proxy {
     const { host, port, replicaPort, socketPath, name } = this.context.settings;
     const main = {
       destination: servers instanceof ShardMap ? 'the cluster' : `the master of ${name}`,
-      accept: (connection: Connection) => this.accept(connection, servers),
+      accept: (connection: Connection) => this.accept(connection, this.servers),
     };
     const ports: Port[] = [{ address: { host, port }, onBound: (bound) => (this.address = bound), ...main }];
     if (socketPath !== undefined) ports.push({ address: { path: socketPath }, ...main });

@@ -69,7 +69,9 @@ export class HostNames {
    * @param onMoved called if the caller got the last addresses, and the look-up then finds that they are wrong
    */
   resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
-    const known = this.lastAnswer(name);
+    const listed = this.book?.replacesLookUps === true ? this.book.lastAddresses(name) : null;
+ if (listed !== null) return this.timers.after(0, () => callback(null, listed, false));
+const known = this.lastAnswer(name);
     if (known !== undefined && this.clock.monotonicMs() < known.answeredAtMs + REUSE_MS)
       return this.timers.after(0, () => callback(null, known.addresses, false));
     const caller: Caller = { callback, onMoved, timer: null };

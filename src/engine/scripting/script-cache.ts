@@ -114,7 +114,7 @@ export class ScriptCache {
 
   private get limitBytes(): number {
     const { config, memory } = this.scripting.server;
-    const { maxmemory } = config.values;
+    const maxmemory = memoryLimitBytes(config.values);
     const shareBytes = Math.min(
       maxmemory === 0 ? Infinity : maxmemory * MAXMEMORY_SHARE,
       memory.process.limitBytes * PROCESS_SHARE,

@@ -37,12 +37,10 @@ const RULES: Rules = {
     values['aof-load-truncated']
       ? null
       : 'The members could not start after a power failure. Keep aof-load-truncated yes.',
-  'repl-backlog-size': ({ maxmemory, 'repl-backlog-size': bytes }) =>
-    maxmemory > 0 && bytes > maxmemory / 2
+  'repl-backlog-size': (values) => isBacklogTooLarge(values)
       ? 'The backlog would take the memory of the data. Give repl-backlog-size at most half of maxmemory.'
       : null,
-  maxmemory: ({ maxmemory, 'repl-backlog-size': bytes, 'repl-backlog-follows-maxmemory': follows }) =>
-    !follows && maxmemory > 0 && bytes > maxmemory / 2
+  maxmemory: (values) => !values['repl-backlog-follows-maxmemory'] && isBacklogTooLarge(values)
       ? 'The backlog would take the memory of the data. Give maxmemory at least twice repl-backlog-size, or lower that size first.'
       : null,
   'client-output-buffer-limit': ({ 'client-output-buffer-limit': limits }) =>
@@ -94,4 +92,8 @@ function tooManyReplicas(values: ConfigValues): string | null {
   if (values['min-replicas-to-write'] <= most || values['min-replicas-max-lag'] === 0) return null;
   const when = values['min-replicas-to-write'] > replicas ? 'at once' : 'when one member fails';
   return `Writes would stop ${when}. Give min-replicas-to-write at most ${most}. For more copies of each write, change --members.`;
+}
+
+function isBacklogTooLarge(values: ConfigValues): boolean {
+ return values.maxmemory > 0 && values['repl-backlog-size'] > memoryLimitBytes(values) / 2;
 }

@@ -27,7 +27,8 @@ const SHOWN_DIRECTIVES = [
 export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
-  private revision = 0;
+  rewriteDeferredAtMs = -Infinity;
+private revision = 0;
   private configChanges = 0;
   private readonly load: LoadFacts;
   private readonly slowLog: SlowLogFeed;
@@ -90,7 +91,8 @@ export class MemberView {
     }
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
-    info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
+    info.field('aof_rewrite_waiting', this.isRewriteWaiting);
+info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
     return this.server.info.render(['replication']) + info.toString();
@@ -120,7 +122,11 @@ export class MemberView {
     };
   }
 
-  private get recordText(): string {
+  private get isRewriteWaiting(): boolean {
+ return this.server.steadyNowMs - this.rewriteDeferredAtMs < REWRITE_REQUEST_MS;
+}
+
+private get recordText(): string {
     const { record } = this.replication.group;
     return record === null ? '' : formatRecord(record);
   }
@@ -138,7 +144,8 @@ export class MemberView {
     return [
       status.loading === null,
       status.aofRewriteInProgress || status.aofRewriteScheduled,
-      status.aofLastWriteOk,
+      this.isRewriteWaiting,
+status.aofLastWriteOk,
       role?.link.host,
       role?.link.port,
       role?.link.isUp,

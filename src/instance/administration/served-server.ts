@@ -66,7 +66,8 @@ export class ServedServer implements Administration {
   /** Null before the start. */
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
-  private digest = '';
+  private mayRewrite = true;
+private digest = '';
   private position: Position | undefined;
   private readonly channel = new MemberChannel();
   private heardAtMs = -Infinity;
@@ -123,6 +124,14 @@ export class ServedServer implements Administration {
       'This master was replaced during a script that has written. It exits to discard those writes.',
     );
     platform.processes.exit(1);
+  }
+
+  /** A member that hangs must not let the log fill the disk. */
+  defersRewrite(): boolean {
+    const { steadyNowMs } = this.server;
+    if (this.mayRewrite || steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
+    this.view.rewriteDeferredAtMs = steadyNowMs;
+    return true;
   }
 
   roleChanged(): void {
@@ -192,7 +201,11 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
     if (request.isWord(1, 'clock')) return this.correctClock(client, request.text(2));
     if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
-    if (request.isWord(1, 'silent')) {
+    if (request.isWord(1, 'rewrites')) {
+ this.mayRewrite = !request.isWord(2, 'defer');
+ return reply.ok();
+}
+if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
     }
@@ -299,7 +312,7 @@ export class ServedServer implements Administration {
   /** The member reports a damaged file, and sends its changes anyway. */
   private readFile(values: GroupValues): void {
     const { config, platform, log } = this.server;
-    const path = join(dirname(config.filePath ?? ''), CHANGES_FILE);
+    const path = join(sharedDirectoryOf(config.filePath ?? '', platform.disk), CHANGES_FILE);
     const version = platform.disk.versionSync(path);
     if (version === this.fileVersion) return;
     this.fileVersion = version;

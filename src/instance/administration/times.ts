@@ -10,3 +10,6 @@ export const REACTION_MS = 1000;
 export const STANDSTILL_MS = 1500;
 /** A client waits this long for the member, which decides sooner unless it hangs or is cut off. */
 export const CLIENT_WAIT_MS = 8000;
+
+/** The periodic work asks again for a deferred rewrite within this time, unless it is no longer due. */
+export const REWRITE_REQUEST_MS = 1500;

@@ -10,14 +10,13 @@ import { isSystemError } from '../../base/platform/system-errors.js';
 
 export const MEMBER_DIRECTORY = 'member';
 export const LOCK_FILE = 'member.lock';
-export const STATE_FILE = 'member.json';
 export const LOAD_FAILURE_FILE = 'load-failure.txt';
 export const ADDRESSES_FILE = 'addresses.txt';
 
 /** The directory `member/` if this process is the part of a member; null otherwise. */
 export function memberDirectoryOf({ filePath }: ServerConfig, disk: Disk): string | null {
   if (filePath === null) return null;
-  return disk.statusSync(join(dirname(filePath), STATE_FILE)) === null ? null : dirname(filePath);
+  return disk.statusSync(join(sharedDirectoryOf(filePath, disk), STATE_FILE)) === null ? null : dirname(filePath);
 }
 
 /** Tells the member, if there is one, why its server could not load the data. */
@@ -80,7 +79,8 @@ export class Addresses implements AddressBook {
 }
 
 /** The address book of a part. It follows the changes of the member's file. */
-export function addressBookIn(disk: Disk, directory: string): AddressBook {
+export function addressBookOf(disk: Disk, configPath: string): AddressBook {
+ const directory = sharedDirectoryOf(configPath, disk);
   let version: string | null = null;
   let addresses = new Addresses();
   const current = (): Addresses => {
@@ -90,7 +90,9 @@ export function addressBookIn(disk: Disk, directory: string): AddressBook {
     return addresses;
   };
   return {
-    lastAddresses: (name) => current().lastAddresses(name),
+    // Otherwise each server of a machine would start its own processes for look-ups.
+ replacesLookUps: directory !== dirname(configPath),
+lastAddresses: (name) => current().lastAddresses(name),
     localHostFor: (host, port) => current().localHostFor(host, port),
   };
 }

@@ -3,7 +3,7 @@
  * function, so that both have the same sequence: compose, listen, load.
  */
 import { Listeners, type ListenerKind } from './listeners.js';
-import { addressBookIn, memberDirectoryOf } from './member-files.js';
+import { addressBookOf, memberDirectoryOf } from './member-files.js';
 import type { Role, Service, ServiceParts } from './service.js';
 
 /** The steps of a start, for the process around the server. */
@@ -33,9 +33,8 @@ export function startService<Composed extends Service>(
     log.role = role === 'master' ? 'M' : 'S';
     listener.onRoleChange?.(role);
   };
-  const memberDirectory = memberDirectoryOf(config, platform.disk);
-  if (memberDirectory !== null)
-    platform.network.useAddressBook?.(addressBookIn(platform.disk, memberDirectory));
+  if (config.filePath !== null && memberDirectoryOf(config, platform.disk) !== null)
+ platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
   const service = compose({ ...parts, onRoleChange });
   const { clients, shutdown, tls } = service.server;
   const listeners = new Listeners({

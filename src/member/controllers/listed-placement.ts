@@ -93,6 +93,6 @@ function unevenSpreadNote(name: MemberName): Note {
   return {
     kind: 'information',
     text: 'The masters are spread unevenly.',
-    detail: `The loss of one zone may stop the cluster until ${name} has taken its shard back.`,
+    detail: `${name} is about to take its shard back.`,
   };
 }

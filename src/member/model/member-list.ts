@@ -145,7 +145,7 @@ export function problemOfList(list: MemberList): string | null {
 }
 
 /** A member works without the port `proxy`. */
-function requiredPorts(name: MemberName, shardCount: number | undefined): number[] {
+export function requiredPorts(name: MemberName, shardCount: number | undefined): number[] {
   const portsOf = (kinds: readonly PortKind[]): number[] => kinds.map((kind) => addressOf(name, kind).port);
   return portsOf(['clients', 'http', 'peers']).concat(
     shardCount === undefined

@@ -60,6 +60,11 @@ export class ServerProjection {
     this.group = { ...group, layout: { ...layout, shards } };
   }
 
+  /** Operators know the names of members, and not those of servers. */
+  withMemberNames(text: string): string {
+    return text.replaceAll(/[\w.:%[\]-]+:\d+/g, (word) => this.servers.get(word as MemberName)?.member ?? word);
+  }
+
   /** One for each server that the layout gives this member, also if that has not started. */
   reportsOf(report: Report): readonly Report[] {
     const reports =

@@ -144,7 +144,7 @@ export class ShardServer implements NodePlacement {
   }
 
   private withMemberNames(text: string): string {
-    return text.replaceAll(/[\w.:%[\]-]+:\d+/g, (word) => (isMemberName(word) ? memberOfServer(this.member.folder.state.group, word) : word));
+    return projectionIn(this.member.folder.state.group)?.withMemberNames(text) ?? text;
   }
 
   private hasFlag(field: string): boolean {

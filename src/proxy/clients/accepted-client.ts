@@ -120,6 +120,21 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.advance();
   }
 
+  /** Gives up the connection of a client that has reached no server, with its waiting commands. Null if it had to be closed. */
+  surrender(): { readonly connection: Connection; readonly input: Buffer } | null {
+    const { queue, connection } = this;
+    this.input.flush();
+    if (this.isClosed || this.hasEnded || queue.hasSettled || queue.sent > queue.head) {
+      this.close();
+      return null;
+    }
+    const input = queue.copyUnsent();
+    this.context.counters.commands -= queue.tail - queue.head;
+    this.setPaused(false);
+    this.onClose();
+    return { connection, input };
+  }
+
   /** @param lastReply sent after all others */
   close(lastReply?: Buffer): void {
     if (this.isClosed) return;

@@ -193,6 +193,11 @@ export class CommandQueue {
     this.sendBytes(this.scannedPosition, output);
   }
 
+  /** The commands that were not sent, and the part of the next one. */
+  copyUnsent(): Buffer {
+    return Buffer.from(this.buffer.subarray(this.offsetOf(this.sent), this.bytes.end));
+  }
+
   /** Sends all bytes, whatever they are. The queue is of no use afterwards. */
   sendRest(output: Output): void {
     this.sendBytes(this.keptPosition + this.bytes.length, output);

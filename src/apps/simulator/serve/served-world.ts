@@ -34,13 +34,14 @@ const PART_START_MS = 120;
 const LOOK_MS = 20;
 const QUOTA_PERIOD_MS = 100;
 const ORDER_MS = 30_000;
-const PART_KINDS: readonly PartKind[] = ['server', 'sentinel'];
 
 /** The command line of a member. Machines are named by their host names. */
 export interface ServedOptions {
   readonly members: readonly string[];
   readonly witnesses?: readonly string[];
   readonly isCluster?: boolean;
+ /** `--shards` */
+ readonly shardCount?: number;
   /** The member follows the file {@link MEMBERS_PATH}, which has `members` at its start. */
   readonly hasMembersFile?: boolean;
   /** The machine's name in the list, if it is not its host name. */
@@ -163,15 +164,19 @@ export class ServedWorld {
     return this.isRunning(host) && this.machine(host).member?.isReady === true;
   }
 
-  /** The running server of a machine. */
-  serverOf(host: string): DataService | null {
-    return this.latestParts.get(`${host}/server`)?.dataService ?? null;
+  /** The running server of a machine. @param shard its number, with `--shards` */
+ serverOf(host: string, shard?: number): DataService | null {
+ return this.latestParts.get(processName(host, 'server', shard))?.dataService ?? null;
   }
 
   /** The machines whose servers are masters that may write. */
   get masters(): string[] {
+ return this.mastersOf();
+}
+
+mastersOf(shard?: number): string[] {
     return [...this.machines.keys()].filter(
-      (host) => this.serverOf(host)?.replication.group.isLeading === true,
+      (host) => this.serverOf(host, shard)?.replication.group.isLeading === true,
     );
   }
 
@@ -185,15 +190,16 @@ export class ServedWorld {
 
   /** SIGKILL to the member, whose parts end with it. */
   kill(host: string): void {
-    this.announceEnd(host, PART_KINDS, 'kill');
+    this.announceEnd(host, 'kill');
     for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
   }
 
-  killPart(host: string, kind: PartKind): void {
-    const name = `${host}/${kind}`;
+  killPart(host: string, kind: PartKind, shard?: number): void {
+ const name = processName(host, kind, shard);
     const process = this.virtualWorld.process(name);
     if (process?.isAlive !== true) return;
-    this.announceEnd(host, [kind], 'kill');
+    const part = this.latestParts.get(name);
+ if (part?.isRunning === true) for (const listener of this.parts.onKill) listener(part, 'kill');
     process.kill();
     this.exitListeners.get(name)?.('SIGKILL');
   }
@@ -215,12 +221,12 @@ export class ServedWorld {
   }
 
   losePower(host: string, torn = true): void {
-    this.announceEnd(host, PART_KINDS, 'power-loss');
+    this.announceEnd(host, 'power-loss');
     this.virtualWorld.host(host).powerLoss({ torn });
   }
 
   loseDisk(host: string): void {
-    this.announceEnd(host, PART_KINDS, 'replacement');
+    this.announceEnd(host, 'replacement');
     this.virtualWorld.host(host).powerLoss();
     const { disk } = this.virtualWorld.host(host);
     if (disk.status(DIRECTORY) !== null) disk.removeTree(DIRECTORY);
@@ -274,25 +280,24 @@ export class ServedWorld {
 
   private announceEnd(
     host: string,
-    kinds: readonly PartKind[],
     how: 'kill' | 'power-loss' | 'replacement',
   ): void {
     for (const part of this.parts.members) {
-      if (part.isRunning && part.host.name === host && kinds.includes(part.kind))
+      if (part.isRunning && part.host.name === host )
         this.parts.onKill.forEach((listener) => listener(part, how));
     }
   }
 
-  private partOf(host: string, kind: PartKind, configPath: string): SimulatedMember {
+  private partOf(host: string, kind: PartKind, configPath: string, shard?: number): SimulatedMember {
     const { self = host, isCluster = false } = this.machine(host).options;
     const definition = {
-      name: kind === 'server' ? host : `${host}/${kind}`,
+      name: kind === 'server' && shard === undefined ? host : processName(host, kind, shard),
       host,
       kind,
-      port: addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
+      port: shard !== undefined ? shardPorts(parseMemberName(self), shard)[0] : addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
       lines: [],
       logLevel: this.logLevel,
-      part: { processName: `${host}/${kind}`, configPath },
+      part: { processName: processName(host, kind, shard), configPath },
     };
     return this.parts.members.find(({ name }) => name === definition.name) ?? this.parts.register(definition);
   }
@@ -347,7 +352,7 @@ export class ServedWorld {
   private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['presentList'] {
     process.host.disk.put(MEMBERS_PATH, options.members.join());
     const log = this.surroundingsOf(host, process).logOf('member');
-    return watchMembersFile(process.disk, log, MEMBERS_PATH, parseMemberName(options.self ?? host));
+    return watchMembersFile(process.disk, log, MEMBERS_PATH, parseMemberName(options.self ?? host), undefined, options.shardCount);
   }
 
   private surroundingsOf(host: string, process: VirtualProcess): Machine {
@@ -362,7 +367,7 @@ export class ServedWorld {
       platform: process,
       network: process.network,
       logOf: () => log,
-      startProcess: (kind, path, onExit) => this.startPart(host, kind, path, onExit),
+      startProcess: (kind, path, onExit, shard) => this.startPart(host, kind, path, onExit, shard?.number),
     };
   }
 
@@ -370,12 +375,11 @@ export class ServedWorld {
     host: string,
     kind: PartKind,
     path: string,
-    onExit: (how: string) => void,
-  ): RunningProcess {
+    onExit: (how: string) => void, shard?: number): RunningProcess {
     const machine = this.machine(host);
-    const name = `${host}/${kind}`;
+    const name = processName(host, kind, shard);
     const process = this.virtualWorld.createProcess(name, { ...machine.options.clock, host });
-    const part = this.partOf(host, kind, path);
+    const part = this.partOf(host, kind, path, shard);
     this.latestParts.set(name, part);
     const tell = (how: string): void => {
       this.exitListeners.delete(name);
@@ -396,14 +400,18 @@ export class ServedWorld {
     return {
       kill: (signal) => {
         if (signal === 'SIGTERM' && isListening) process.signal(signal);
-        else if (process.isAlive) this.killPart(host, kind);
+        else if (process.isAlive) this.killPart(host, kind, shard);
       },
     };
   }
 }
 
+function processName(host: string, kind: PartKind, shard?: number): string {
+ return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
+}
+
 function accessOf(options: ServedOptions, passwords: () => readonly string[]): AccessSettings {
   const namesOf = (hosts: readonly string[] = []) => hosts.map((host) => parseMemberName(host));
-  const list = checkedList(namesOf(options.members), namesOf(options.witnesses), options.isCluster === true);
+  const list = checkedList(namesOf(options.members), namesOf(options.witnesses), options.isCluster === true, options.shardCount);
   return { list, bindHost: '0.0.0.0', passwords, listenTls: null };
 }

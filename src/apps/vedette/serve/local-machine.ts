@@ -44,15 +44,15 @@ export class LocalMachine implements Machine {
     this.guard = new ProcessGuard(platform.processes);
   }
 
-  logOf(part: Exclude<PartName, PartKind>): Logger {
-    const sink = { write: (line: string) => this.write(part, line) };
+  logOf(part: Exclude<PartName, PartKind>, shard?: string): Logger {
+    const sink = { write: (line: string) => this.write(part, line, shard) };
     const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
     const { loglevel: level, logFormat: format } = this.flags;
     return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
   }
 
-  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess {
-    const onLine = (line: string): void => this.write(kind, `${line}\n`);
+  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void, shard?: ShardId): RunningProcess {
+    const onLine = (line: string): void => this.write(kind, `${line}\n`, shard && shardName(shard));
     return this.startProgram(`vedette-${kind}`, [configPath], HIDDEN_VARIABLES, onLine, onExit);
   }
 
@@ -83,15 +83,15 @@ export class LocalMachine implements Machine {
     this.guard.close();
   }
 
-  private write(part: PartName, written: string): void {
-    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs());
+  private write(part: PartName, written: string, shard?: string): void {
+    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs(), shard);
     if (line === null) return;
     const output = this.platform.logs.standardOutput();
-    if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);
-    else if (line.startsWith('{"')) output.write(`{"part":"${part}",${line.slice(1)}`);
+    if (this.flags.logFormat !== 'json') output.write(`${(shard ?? part).padEnd(NAME_WIDTH)} ${line}`);
+    else if (line.startsWith('{"')) output.write(`${JSON.stringify({ part, shard }).slice(0, -1)},${line.slice(1)}`);
     else
       output.write(
-        `${JSON.stringify({ part, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
+        `${JSON.stringify({ part, shard, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
       );
   }
 }

@@ -39,7 +39,35 @@ export async function takeOver(
 /** @throws ServeError */
 export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
   // This machine may reach members from which that one is cut off.
-  const [own, ...others] = await access.askAll(member);
+  const reports = await access.askAll(member);
+  const projection = projectionOf(reports);
+  if (projection === null) return acceptLossAt(access, screen, member, reports, (report) => report);
+  const servers = reports.flatMap((report) => projection.reportsOf(report));
+  const refusals: string[] = [];
+  const local = projection.reportsOf(reports[0]);
+  for (const [index, own] of local.entries()) {
+    const prefix = `${shardName(projection.servers.get(own.name)!.shard)}: `;
+    const shardScreen = { line: (text: string) => screen.line(prefix + projection.withMemberNames(text)) };
+    const others = servers.filter((each) => each !== own);
+    try {
+      await acceptLossAt(access, shardScreen, member, [own, ...others], (report) => projection.reportsOf(report)[index]);
+    } catch (error) {
+      if (!(error instanceof ServeError && error.code === 'REFUSED')) throw error;
+      refusals.push(prefix + projection.withMemberNames(error.message));
+    }
+  }
+  if (refusals.length === local.length) throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
+  for (const refusal of refusals) screen.line(refusal);
+}
+
+/** Promotes the first of these servers. @param serverIn finds it in a report of its member. @throws ServeError */
+async function acceptLossAt(
+  access: MemberAccess,
+  screen: Pick<Screen, 'line'>,
+  member: MemberName,
+  [own, ...others]: readonly Report[],
+  serverIn: (report: Report) => Report,
+): Promise<void> {
   const refusal = (reason: string): ServeError =>
     new ServeError('REFUSED', `${member} must not take over: ${reason}`);
   const objection = own.trouble === undefined ? objectionToLoss(own, others) : null;
@@ -49,13 +77,10 @@ export async function acceptLoss(access: MemberAccess, screen: Screen, member: M
   const leads = await Promise.all(silent.map((name) => access.leads(name, own.list)));
   if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} works as master`);
   const formerTerm = own.server?.term ?? 0;
-  await access.ask(member, 'accept-loss');
+  await access.request(member, 'accept-loss', own.name);
   // A member that has copied the data can take over before the next report.
-  const { server } = await untilReport(
-    access,
-    member,
-    ({ server }) => server !== null && (server.isLeading || (server.counts && server.term > formerTerm)),
-  );
+  const hasMaster = ({ server }: Report): boolean => server !== null && (server.isLeading || (server.counts && server.term > formerTerm));
+  const { server } = serverIn(await untilReport(access, member, (report) => hasMaster(serverIn(report))));
   screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
   if (silent.length < majorityOf(mates.length)) return;
   screen.line(

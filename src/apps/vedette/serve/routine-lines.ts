@@ -75,7 +75,7 @@ export class PartLines {
   constructor(private readonly rules: LineRules) {}
 
   /** The line as the member's log has it; null if it is left out. */
-  shown(part: PartName, written: string, nowMs: number): string | null {
+  shown(part: PartName, written: string, nowMs: number, shard = ''): string | null {
     const line = written.replace(QUOTED_USER, "$1 ...'").replace(QUOTED_PASSWORD, "$1...':");
     const { level, format, hasMember } = this.rules;
     if (level === 'verbose' || part === 'member' || part === 'backup') return line;
@@ -85,7 +85,7 @@ export class PartLines {
     const [, mark, text] = match;
     if (hasMember && REPLACED[part]?.test(text) === true) return null;
     if (!shape.warning.includes(mark)) return line;
-    if (hasMember && this.repeats(`${part} ${text.replaceAll(CLIENT_FIELD, '')}`, nowMs)) return null;
+    if (hasMember && this.repeats(`${part}${shard} ${text.replaceAll(CLIENT_FIELD, '')}`, nowMs)) return null;
     if (!PASSING.test(text)) return line;
     return level === 'notice' ? line.replace(shape.warning, shape.notice) : null;
   }

@@ -19,7 +19,8 @@ export interface ServeFlags {
   readonly bind?: string;
   readonly config?: string;
   readonly maxmemory?: number;
-  readonly cluster?: true;
+  readonly shards?: number;
+readonly cluster?: true;
   readonly zone?: string;
   readonly machine?: string;
   readonly shard?: string;
@@ -168,7 +169,7 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--dir <directory>', "this member's data directory").default('vedette-data'),
       new Option(
         '--maxmemory <size>',
-        'the memory limit for data, such as 2gb, or 0 for none (default: about half of the memory)',
+        'the memory limit for all data of this member, such as 2gb, or 0 for none (default: about half of the memory)',
       ).argParser(memoryLimit),
       new Option('--config <file>', 'a file of additional directives, in redis.conf format'),
       new Option('--backup <location>', 'archive every write to a shared directory or s3://bucket/prefix'),
@@ -197,8 +198,9 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--cacert <file>', "the CA that signs the members' certificates"),
     ],
     'Shards and placement:': [
-      new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
-      new Option('--members-file <file>', 'replaces --members in a cluster; a change needs no restart'),
+      new Option('--shards <count>', 'divide the keys among this many shards; each member runs a server for each of its shards').argParser(shardCount),
+new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
+      new Option('--members-file <file>', 'replaces --members with --shards or --cluster; a change needs no restart'),
       new Option('--shard <label>', 'form a shard only with members that have the same label'),
       new Option('--zone <name>', "this member's zone; the members of a shard are placed in different zones"),
       new Option(
@@ -222,6 +224,11 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
     ],
   };
+}
+
+function shardCount(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_SHARDS) return Number(text);
+  throw new InvalidArgumentError(`It must be a number from 1 to ${MAX_SHARDS}.`);
 }
 
 function memoryLimit(text: string): number {

@@ -75,7 +75,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   service.start();
   portSearch?.start();
   backup?.start();
-  announce(log, access, self, flags);
+  announce(log, access, self, flags, service instanceof Member ? lastShardOf(service.report) : undefined);
   const error = await ended;
   portSearch?.stop();
   unit?.close();
@@ -113,7 +113,9 @@ async function backupOf(
 function portsOf({ list }: AccessSettings, self: MemberName, flags: ServeFlags): PortKind[] {
   if (flags.proxyOnly === true) return ['clients', 'http'];
   if (list.witnesses.includes(self)) return ['http', 'peers', 'sentinel'];
-  return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
+  // A shard whose port is taken must not keep the others from starting.
+ if (isSharded(list)) return ['clients', 'http', 'peers'];
+return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
 }
 
 /** @throws ServeError */
@@ -174,9 +176,14 @@ async function checkPorts(
   }
 }
 
-function announce(log: Logger, access: AccessSettings, self: MemberName, flags: ServeFlags): void {
-  const uses = {
-    clients: access.list.isCluster && flags.proxyOnly !== true ? 'clients of Redis Cluster' : 'clients',
+function lastShardOf({ group, list }: Report): number | undefined {
+  return shardedLayoutOf(group)?.shards.at(-1)?.number ?? list.shardCount;
+}
+
+function announce(log: Logger, access: AccessSettings, self: MemberName, flags: ServeFlags, lastShard?: number): void {
+  const hasProxyPort = proxyPortOf(access.list) === 'proxy' && flags.proxyOnly !== true;
+const uses = {
+    clients: hasProxyPort ? 'clients of Redis Cluster' : 'clients',
     proxy: 'other clients',
     sentinel: 'Sentinel clients',
     http: 'the page',
@@ -184,9 +191,10 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, flags: 
     server: 'members',
   };
   const kinds = portsOf(access, self, flags);
-  if (access.list.isCluster && flags.proxyOnly !== true) kinds.splice(1, 0, 'proxy');
+  if (hasProxyPort) kinds.splice(1, 0, 'proxy');
   const ports = kinds.map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
-  log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
+  if (lastShard !== undefined) ports.push(`${shardPorts(self, 1)[0]} to ${shardPorts(self, lastShard)[1]} for the shards and Redis Cluster clients`);
+log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
   if (flags.clientsWithoutPassword === true)
     log.notice(
       flags.proxyOnly === true

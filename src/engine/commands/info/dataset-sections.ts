@@ -61,8 +61,8 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('used_memory_functions', scripts.functionBytes);
   info.field('used_memory_scripts', scriptBytes);
   info.field('used_memory_scripts_human', humanBytes(scriptBytes));
-  info.field('maxmemory', config.values.maxmemory);
-  info.field('maxmemory_human', humanBytes(config.values.maxmemory));
+  info.field('maxmemory', memoryLimitBytes(config.values));
+  info.field('maxmemory_human', humanBytes(memoryLimitBytes(config.values)));
   info.field('maxmemory_policy', config.values['maxmemory-policy']);
   info.field('allocator_frag_ratio', ratio(used + server.compaction.unusedBytes, used));
   info.field('allocator_frag_bytes', server.compaction.unusedBytes);

@@ -283,8 +283,9 @@ export class Clients {
 
   /** `maxmemory-clients` in bytes. It may be a percentage of `maxmemory`. 0: no limit. */
   private evictionLimitBytes(): number {
-    const { 'maxmemory-clients': limit, maxmemory } = this.server.config.values;
-    const bytes = limit.unit === 'bytes' ? limit.amount : Math.floor((limit.amount / 100) * maxmemory);
+    const { values } = this.server.config;
+ const limit = values['maxmemory-clients'];
+    const bytes = limit.unit === 'bytes' ? limit.amount : Math.floor((limit.amount / 100) * memoryLimitBytes(values));
     return bytes === 0 ? 0 : Math.max(bytes, LEAST_CLIENT_LIMIT_BYTES);
   }
 

@@ -49,9 +49,9 @@ export class MemoryUsage implements Gate {
   /** Called when all parts whose memory counts are composed. */
   start(): void {
     const { config } = this.server;
-    config.follow(['maxmemory', 'maxmemory-clients'], () => this.check());
-    config.follow(['maxmemory'], ({ maxmemory }) => {
-      this.process.checkMaxmemory(maxmemory);
+    config.follow(['maxmemory', 'maxmemory-divisor', 'maxmemory-clients'], () => this.check());
+    config.follow(['maxmemory'], ({ maxmemory }) => this.process.checkMaxmemory(maxmemory));
+ config.follow(['maxmemory', 'maxmemory-divisor'], () => {
       if (!this.isWithinLimit()) this.scheduleEviction();
     });
   }
@@ -142,7 +142,7 @@ export class MemoryUsage implements Gate {
   }
 
   isWithinLimit(): boolean {
-    const { maxmemory } = this.server.config.values;
+    const maxmemory = memoryLimitBytes(this.server.config.values);
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
     const roomBytes = maxmemory - usedBytes - UNNOTED_BYTES;

@@ -1,0 +1,13 @@
+/** Where a server finds the files of its member. The configuration is in `member/`, or for a shard in `shard-N/member/`. */
+import { basename, dirname, join } from 'node:path';
+
+export const STATE_FILE = 'member.json';
+export const SHARD_DIRECTORY = /^shard-\d+$/;
+
+/** The directory with the member's state, its ledger and its addresses. */
+export function sharedDirectoryOf(configPath: string, disk: Disk): string {
+  const own = dirname(configPath);
+  // An operator may have given such a name to the directory of a whole member.
+  const isShard = SHARD_DIRECTORY.test(basename(dirname(own))) && disk.versionSync(join(own, STATE_FILE)) === null;
+  return isShard ? join(own, '..', '..', basename(own)) : own;
+}
