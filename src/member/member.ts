@@ -87,7 +87,8 @@ export class Member {
   private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
-  private listener: Listener | null = null;
+  private readonly parts: MemberParts;
+private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
@@ -190,7 +191,9 @@ export class Member {
         onConflict: (error) => this.stop(error),
       },
     );
-    if (folder.stateProblem === null) checkFolder(folder, settings);
+    const { addresses, forming, notes, exchange, servers } = this;
+ this.parts = { ...context, runId, passwords, ledger, administrator, peers, addresses, forming, notes, exchange, servers };
+if (folder.stateProblem === null) checkFolder(folder, settings);
   }
 
   get isReady(): boolean {
@@ -203,53 +206,8 @@ export class Member {
   }
 
   get report(): Report {
-    const { settings, folder } = this;
-    const { state } = folder;
-    return {
-      name: settings.self,
-      id: state.id,
-      runId: this.runId,
-      list: settings.list,
-      agreedNames: state.names,
-      formerName: state.name === settings.self ? state.formerName : state.name,
-      reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
-      addresses: this.addresses.shared,
-      zone: settings.zone,
-      machine: settings.machineName,
-      shardLabel: settings.shardLabel,
-      group: state.group,
-      roster: folder.pending === null ? this.forming.roster : null,
-      hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
-      passwordHashes: this.passwords.ownHashes,
-      phase:
-        this.phase === 'running' && state.group !== null && !this.servers.haveBegun ? 'retired' : this.phase,
-      isLeaving: this.isLeaving,
-      notes: this.notes.texts,
-      typedNotes: this.notes.all,
-      access: this.accessReport,
-      changedSettings: this.ledger.changedSettings,
-      hasObserverUser: true,
-      backup: this.backup,
-      slowLogSerial: this.exchange.slowLog.serial || undefined,
-      ...this.servers.describe(this.phase === 'running'),
- isReady: this.isReady,
- trouble: this.trouble,
-    };
-  }
-
-  private get accessReport(): AccessReport {
-    const { hash } = this.machine.platform;
-    const { keyring } = this.folder;
-    return {
-      ledger: this.ledger.digest,
-      keyring: stampOf(hash, keyring),
-      appliedKeyring: this.servers.appliedKeyring && stampOf(hash, this.servers.appliedKeyring),
-      isChangingSecret: keyring.step !== 'settled',
-      hasOldPassword: this.passwords.hasGivenUpPassword,
-      arePasswordsDisputed: this.passwords.areDisputed,
-      isOpenToClients: this.settings.isOpenToClients,
-      ...this.administrator.report,
-    };
+    const { phase, isReady, isLeaving, backup, trouble } = this;
+    return ownReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
   }
 
   /** The reports of the other members that answer. */
@@ -476,26 +434,9 @@ export class Member {
     if (this.departure.holdsBack(groupView)) return;
     if (!admitter.admits(groupView))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
-    if (
-      folder.state.hasLeft === true &&
-      !groupView.others.some(({ list }) => list.names.includes(settings.self))
-    )
-      return this.tell([
-        {
-          kind: 'problem',
-          text: `${settings.self} has left the group.`,
-          detail: 'It returns when the others list it again.',
-        },
-      ]);
-    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
-    const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
-    // Other members that have left may still answer, with the size of their time.
-    const isOutsider =
-      !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
-    if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
-      return folder.save({ group: { ...groupView.group, size } }, this.schedule.onEvent);
-    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, this.schedule.onEvent);
-    // A server that the group has removed meanwhile must not start.
+    const obstacles = this.departure.prepareReturn(groupView);
+ if (obstacles !== null) return this.tell(obstacles);
+// A server that the group has removed meanwhile must not start.
  if (this.servers.layouts?.adopt(groupView) === true) return;
 this.passwords.learn(groupView);
     this.forming.moveIn = null;
@@ -538,23 +479,8 @@ this.passwords.learn(groupView);
   }
 
   private orderContext(): OrderContext {
-    const { report, servers, log, folder, ledger, peers, administrator, secretController, admitter } =
-      this;
-    const state = { report, servers, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
-    return { ...state, log, folder, ledger, peers, administrator, secretController, admitter };
+    const { report, secretController, admitter } = this;
+ return { ...this.parts, report, secretController, admitter, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
   }
 }
 
-/** While the list changes, a member must also hear those that only others list. */
-function namesToAsk({ own, group, others }: GroupView): MemberName[] {
-  const listed = others.filter(({ name }) => own.list.names.includes(name));
-  const names = [
-    ...[own, ...listed].flatMap(({ list }) => list.names),
-    ...hostsIn(group.layout),
- ...(shardedLayoutOf(group)?.machines ?? []),
-    ...(own.sentinel === null ? [] : [own.sentinel.master]),
-    // A member that leaves stays known until it has retired.
-    ...others.map(({ name }) => name),
-  ];
-  return names.filter((name) => name !== own.name);
-}

@@ -36,7 +36,33 @@ export class Departure {
     return true;
   }
 
-  /** Whether a member without parts must not start them. */
+  /** Updates the state of a member that may have left. Returns null when it may start its parts, and otherwise the notes. */
+ prepareReturn(groupView: GroupView): Note[] | null {
+ const { folder } = this;
+if (
+      folder.state.hasLeft === true &&
+      !groupView.others.some(({ list }) => list.names.includes(groupView.own.name))
+    )
+      return ([
+        {
+          kind: 'problem',
+          text: `${groupView.own.name} has left the group.`,
+          detail: 'It returns when the others list it again.',
+        },
+      ]);
+    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
+    const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
+    // Other members that have left may still answer, with the size of their time.
+    const isOutsider =
+      !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
+    if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
+      folder.save({ group: { ...groupView.group, size } }, () => undefined);
+    else if (folder.state.hasLeft === true) folder.save({ hasLeft: false }, () => undefined);
+    else return null;
+ return [];
+}
+
+/** Whether a member without parts must not start them. */
   holdsBack(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(
