@@ -32,7 +32,7 @@ export const LAYERS = {
     ['sentinel-port'],
     ['controllers', 'fitness'],
     ['silence'],
- ['supervision'],
+    ['supervision'],
   ],
   'src/apps': [['vedette-cli', 'topologies'], ['vedette', 'simulator'], ['embedding']],
 };

@@ -15,6 +15,7 @@ import { addressOf, type MemberName } from './model/member-list.js';
 import type { Report } from './model/report.js';
 import { routingOf } from './model/routing.js';
 import type { Schedule } from './model/schedule.js';
+import { memberOfServer } from './model/server-reports.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
 import type { Users } from './model/users.js';
@@ -147,7 +148,7 @@ export class Exchange {
   }
 
   askLeads(server: MemberName, callback: (leads: boolean) => void): void {
- const name = memberOfServer(this.context.folder.state.group, server);
+    const name = memberOfServer(this.context.folder.state.group, server);
     const { platform, network } = this.context.machine;
     const connection = new ClientConnection(
       { timers: platform.timers, network },

@@ -5,8 +5,11 @@ import { decideFormation, type Formation } from './decisions/formation.js';
 import { sizeOf } from './decisions/group-size.js';
 import { firstLayout } from './decisions/layout.js';
 import { GroupView } from './decisions/group-view.js';
+import { firstShardedLayout, shardCountOf } from './decisions/sharded-layout.js';
 import type { Folder } from './directory/folder.js';
 import { ServeError } from './model/errors.js';
+import { shardedLayoutOf } from './model/layout.js';
+import { isSharded } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import type { Report } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
@@ -95,7 +98,12 @@ export class Forming {
         const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
         const objections = isAloneAndEmpty ? visitors.objections() : null;
         if (objections !== null) return objections;
-        const layout = list.shardCount !== undefined ? firstShardedLayout(formation.reports, list.shardCount) : list.isCluster ? firstLayout(formation.reports) : null;
+        const layout =
+          list.shardCount !== undefined
+            ? firstShardedLayout(formation.reports, list.shardCount)
+            : list.isCluster
+              ? firstLayout(formation.reports)
+              : null;
         const group = { id: machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
         folder.setGroupFileAside();
         folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
@@ -125,11 +133,16 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
     throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
   };
   const sharded = shardedLayoutOf(group);
-  if (sharded !== null && !isSharded(list)) refuse(`belongs to a sharded group; give --shards ${shardCountOf(sharded)}`);
+  if (sharded !== null && !isSharded(list))
+    refuse(`belongs to a sharded group; give --shards ${shardCountOf(sharded)}`);
   if (group !== null && sharded === null && isSharded(list))
-    refuse('was set up without --shards. Start a sharded group in other directories, and copy the data with `vedette migrate`.');
+    refuse(
+      'was set up without --shards. Start a sharded group in other directories, and copy the data with `vedette migrate`.',
+    );
   if (group === null && folder.shardDirectories.length > 0)
-    refuse(`has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`);
+    refuse(
+      `has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`,
+    );
   if (group !== null && (group.layout !== null) !== list.isCluster)
     refuse(list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster');
   if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))

@@ -21,7 +21,7 @@ import { Schedule } from './model/schedule.js';
 import type { FrontSettings, ProxyMachine } from './model/settings.js';
 import { Users } from './model/users.js';
 import { Notes } from './notes.js';
-import { createGroupProxy, failuresTo, tellSlowServers } from './components/proxy.js';
+import { clusterSeeds, createGroupProxy, failuresTo, tellSlowServers } from './components/proxy.js';
 import { waitsOf } from './peers/proxy-latencies.js';
 import { Peers } from './peers/peers.js';
 import { polledRouting } from './peers/polling-peers.js';
@@ -214,7 +214,9 @@ export class Front {
   private reconcile(): void {
     if (!this.isListening) return;
     const { contacts } = this.peers;
-    const isNewGroup = this.followKeyrings([...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []));
+    const isNewGroup = this.followKeyrings(
+      [...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []),
+    );
     const sources = [...contacts.values()].flatMap((contact) =>
       contact.kind === 'answered' &&
       this.keyring !== null &&
@@ -227,8 +229,8 @@ export class Front {
         ...new Set([this.settings, ...sources.map(({ report }) => report)].flatMap(({ list }) => list.names)),
       ];
     this.followLayouts(sources.map(({ report }) => report));
- if (isNewGroup) this.proxy.findServers();
- this.addresses?.follow(contacts, this.members);
+    if (isNewGroup) this.proxy.findServers();
+    this.addresses?.follow(contacts, this.members);
     if (this.keyring !== null) this.followRoutings(sources.map(({ routing }) => routing));
     this.judgeReadiness(sources.map(({ routing }) => routing));
     this.chooseMembers(sources.filter(({ routing }) => routing.isReliable).map(({ report }) => report.name));
@@ -240,7 +242,8 @@ export class Front {
   private followLayouts(reports: readonly Report[]): void {
     const versionOf = ({ group }: Report): number => group?.layout?.version ?? 0;
     const newest = reports.toSorted((a, b) => versionOf(b) - versionOf(a)).at(0);
-    if (newest?.list.isCluster === true && newest.group !== null) this.proxy.useCluster(clusterSeeds(newest.list, newest.group));
+    if (newest?.list.isCluster === true && newest.group !== null)
+      this.proxy.useCluster(clusterSeeds(newest.list, newest.group));
   }
 
   private followRoutings(routings: readonly Routing[]): void {
@@ -308,7 +311,9 @@ export class Front {
     if (contact.kind !== 'answered') return null;
     const { list, proxy } = this.settings;
     if (contact.report.list.isCluster)
-      return proxy?.replicaPort === undefined ? null : 'its group is sharded, and a replica port does not work with shards';
+      return proxy?.replicaPort === undefined
+        ? null
+        : 'its group is sharded, and a replica port does not work with shards';
     return list.isCluster ? 'it belongs to no cluster, but this proxy has the option cluster' : null;
   }
 
@@ -327,7 +332,7 @@ export class Front {
   }
 
   /** Returns true when the proxy has got the login of a new group. */
- private followKeyrings(keyrings: readonly Keyring[]): boolean {
+  private followKeyrings(keyrings: readonly Keyring[]): boolean {
     this.keyring &&= keyrings.reduce((a, b) => (isLater(b, a) ? b : a), this.keyring);
     // All members may have been set up anew. Then their secret has another origin.
     const [keyring] = keyrings;
@@ -339,7 +344,7 @@ export class Front {
     if (this.keyring !== null) this.replaceProxy();
     this.keyring = keyring;
     this.proxy.explainWait('The members have not named a master yet.');
- return true;
+    return true;
   }
 
   /** The sessions and logins of the clients mean nothing to another group. The ports stay, also if the system has chosen them. */

@@ -3,8 +3,7 @@ import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { MemberName } from './model/member-list.js';
-import { reasonIn } from './model/note-kinds.js';
-import { FAILOVER_MARGIN_MS, LOG_DELAY_MS, WARNING_DELAY_MS } from './times.js';
+import { LOG_DELAY_MS, WARNING_DELAY_MS } from './times.js';
 
 interface Fellow {
   /** Its state at its last answer. */
@@ -61,6 +60,4 @@ export class GroupLog {
       fellow.logged = 'notice';
     }
   }
-
-  
 }

@@ -11,53 +11,48 @@ import { MEMBER_DIRECTORY } from '../instance/launch/member-files.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
+import { invariant } from '../failover/durable/invariant.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
 import { flagLinesOf } from './access/config-files.js';
 import { Ledger } from './access/ledger.js';
 import { Passwords } from './access/passwords.js';
-import { membersIn, SecretController } from './access/secret-controller.js';
+import { SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './admission/admitter.js';
-import { tellSlowServers } from './components/proxy.js';
 import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { GroupView } from './decisions/group-view.js';
 import { Relay } from './detours/relay.js';
 import { Exchange } from './exchange.js';
-import { FitnessController } from './fitness/fitness-controller.js';
 import { Folder } from './directory/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
-import { ClusterController } from './controllers/cluster-controller.js';
 import { Departure } from './controllers/departure.js';
-import { GroupController } from './controllers/group-controller.js';
-import type { Controller, ControllerContext } from './controllers/controller.js';
 import { ServeError } from './model/errors.js';
-import { stampOf, type Keyring } from './model/keyring.js';
-import { addressOf, type MemberName } from './model/member-list.js';
+import { addressOf, isSharded } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
-import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './model/report.js';
-import { slowServersIn } from './model/routing.js';
+import { noteOf, type Group, type Report, type Trouble } from './model/report.js';
 import { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
-import { ServerWatch } from './components/server-watch.js';
-import { queueOverloadIn } from './components/views.js';
+import { ServerViews } from './decisions/server-views.js';
+import { namesToAsk } from './decisions/watched-members.js';
+import { ownReport, type MemberParts } from './own-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
-import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
-import { BusyRelay } from './silence/busy-relay.js';
-import { MasterWatch } from './silence/master-watch.js';
+import type { Servers } from './supervision/servers.js';
+import { ShardServers } from './supervision/shard-servers.js';
+import { SingleServer } from './supervision/single-server.js';
 import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './times.js';
 
 export class Member {
@@ -88,7 +83,7 @@ export class Member {
   private readonly forming: Forming;
   private readonly departure: Departure;
   private readonly parts: MemberParts;
-private listener: Listener | null = null;
+  private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
@@ -127,7 +122,8 @@ private listener: Listener | null = null;
       schedule,
       groupView: () => (this.servers.haveBegun ? this.groupView : null),
       addressOfNode: (id) => this.proxy?.addressOfNode(id),
-      onRequested: () => this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
+      onRequested: () =>
+        this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
     });
     this.port = new PeerPort(
       platform.timers,
@@ -168,13 +164,26 @@ private listener: Listener | null = null;
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
-    const context = { machine, settings, folder, serverFiles: folder, log: this.log, onChange: owner.onChange };
+    const context = {
+      machine,
+      settings,
+      folder,
+      serverFiles: folder,
+      log: this.log,
+      onChange: owner.onChange,
+    };
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.cutOff = new CutOff(schedule, peers, settings.downAfterMs, this.log, (error) => this.stop(error));
     this.departure = new Departure(this.folder, this.log);
     this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
-      ...context, users, passwords, ledger, administrator, peers, schedule,
+      ...context,
+      users,
+      passwords,
+      ledger,
+      administrator,
+      peers,
+      schedule,
       repair: this.repair,
       fileUsers: this.exchange.fileUsers,
       answeredAtMs: (name) => peers.answeredAtMs(name),
@@ -184,16 +193,28 @@ private listener: Listener | null = null;
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
         createMoveIn: (source) => {
- const { single } = this.servers;
- invariant(single !== null, 'a member with --shards follows no source');
- return new MoveIn(single.context, source, single.access);
-},
+          const { single } = this.servers;
+          invariant(single !== null, 'a member with --shards follows no source');
+          return new MoveIn(single.context, source, single.access);
+        },
         onConflict: (error) => this.stop(error),
       },
     );
     const { addresses, forming, notes, exchange, servers } = this;
- this.parts = { ...context, runId, passwords, ledger, administrator, peers, addresses, forming, notes, exchange, servers };
-if (folder.stateProblem === null) checkFolder(folder, settings);
+    this.parts = {
+      ...context,
+      runId,
+      passwords,
+      ledger,
+      administrator,
+      peers,
+      addresses,
+      forming,
+      notes,
+      exchange,
+      servers,
+    };
+    if (folder.stateProblem === null) checkFolder(folder, settings);
   }
 
   get isReady(): boolean {
@@ -317,7 +338,7 @@ if (folder.stateProblem === null) checkFolder(folder, settings);
     this.work();
     this.publish();
     const isAnySlow = this.servers.supervisors.some(({ serverWatch }) => serverWatch.isUnsettled);
- if (!this.isSettled || isAnySlow || this.administrator.hasWork)
+    if (!this.isSettled || isAnySlow || this.administrator.hasWork)
       schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
   }
 
@@ -334,25 +355,31 @@ if (folder.stateProblem === null) checkFolder(folder, settings);
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
     this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
-      for (const { serverWatch } of this.servers.supervisors) if (serverWatch.readPulse()) this.schedule.onEvent();
+      for (const { serverWatch } of this.servers.supervisors)
+        if (serverWatch.readPulse()) this.schedule.onEvent();
       if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
 
   private heartbeat(): void {
     const { settings } = this;
- const { supervisors } = this.servers;
+    const { supervisors } = this.servers;
     this.peers.heartbeat();
     this.admitter.ownPlaces.heartbeat();
     this.forming.moveIn?.server.heartbeat();
- const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
- for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
+    const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
+    for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     // Files and measurements change without an event.
-    this.schedule.sample([settings.passwords(), settings.presentList?.(), supervisors.map(({ fitness }) => fitness.report)]);
+    this.schedule.sample([
+      settings.passwords(),
+      settings.presentList?.(),
+      supervisors.map(({ fitness }) => fitness.report),
+    ]);
   }
 
   private work(): void {
-    for (const { server, name } of this.servers.supervisors) this.exchange.slowLog.takeOwn(server?.view?.slowLog ?? null, name);
+    for (const { server, name } of this.servers.supervisors)
+      this.exchange.slowLog.takeOwn(server?.view?.slowLog ?? null, name);
     this.administer();
     if (this.phase === 'stopping') return;
     this.servers.watch(this.report, this.otherReports);
@@ -376,12 +403,14 @@ if (folder.stateProblem === null) checkFolder(folder, settings);
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    for (const { access, server } of this.servers.supervisors) access.attach(server ?? this.forming.moveIn?.server ?? null);
- this.groupView = group && new GroupView(this.report, group, this.peers.contacts);
- const views = this.groupView && new ServerViews(this.groupView);
- // A server's clock must be right before the administrator lets it serve.
- if (views !== null) for (const { supervisor, view } of this.servers.placedIn(views)) supervisor.followMaster(view);
- this.administrator.reconcile(views);
+    for (const { access, server } of this.servers.supervisors)
+      access.attach(server ?? this.forming.moveIn?.server ?? null);
+    this.groupView = group && new GroupView(this.report, group, this.peers.contacts);
+    const views = this.groupView && new ServerViews(this.groupView);
+    // A server's clock must be right before the administrator lets it serve.
+    if (views !== null)
+      for (const { supervisor, view } of this.servers.placedIn(views)) supervisor.followMaster(view);
+    this.administrator.reconcile(views);
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
@@ -416,16 +445,20 @@ if (folder.stateProblem === null) checkFolder(folder, settings);
     this.passwords.learn(groupView);
     this.users.notePasswords(this.passwords.acceptedHashes);
     const { proxy } = servers;
- const notes = servers.reconcile(groupView);
- this.secretController.reconcile(groupView);
- this.isSettled = servers.work('every') && groupView.health === 'healthy';
- this.tell([...notes, ...this.relay.notes, ...admitter.notes,
+    const notes = servers.reconcile(groupView);
+    this.secretController.reconcile(groupView);
+    this.isSettled = servers.work('every') && groupView.health === 'healthy';
+    this.tell([
+      ...notes,
+      ...this.relay.notes,
+      ...admitter.notes,
       ...disagreements(groupView),
       ...this.exchange.visitors.notes(groupView),
     ]);
     this.groupLog.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
- if (settings.refusesWhenCutOff === true && proxy !== null) this.cutOff.reconcile(groupView, servers.work('some'), proxy);
- if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
+    if (settings.refusesWhenCutOff === true && proxy !== null)
+      this.cutOff.reconcile(groupView, servers.work('some'), proxy);
+    if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
   /** Starts the parts, when the member is admitted. */
@@ -435,10 +468,10 @@ if (folder.stateProblem === null) checkFolder(folder, settings);
     if (!admitter.admits(groupView))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
     const obstacles = this.departure.prepareReturn(groupView);
- if (obstacles !== null) return this.tell(obstacles);
-// A server that the group has removed meanwhile must not start.
- if (this.servers.layouts?.adopt(groupView) === true) return;
-this.passwords.learn(groupView);
+    if (obstacles !== null) return this.tell(obstacles);
+    // A server that the group has removed meanwhile must not start.
+    if (this.servers.layouts?.adopt(groupView) === true) return;
+    this.passwords.learn(groupView);
     this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
@@ -480,7 +513,13 @@ this.passwords.learn(groupView);
 
   private orderContext(): OrderContext {
     const { report, secretController, admitter } = this;
- return { ...this.parts, report, secretController, admitter, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
+    return {
+      ...this.parts,
+      report,
+      secretController,
+      admitter,
+      moveIn: this.forming.moveIn,
+      isRunning: this.phase === 'running',
+    };
   }
 }
-

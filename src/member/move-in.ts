@@ -20,7 +20,7 @@ import {
 import { fence, formerSettingsOf, isFenced, unfence } from '../operations/migration/source/fence.js';
 import { describeProblems, takeInventory, type Inventory } from '../operations/migration/source/inventory.js';
 import { runProcedure, type Procedure } from '../operations/migration/source/procedure.js';
-import type { Administrator } from './access/administrator.js';
+import type { ServerAccess } from './access/server-access.js';
 import type { ControllerContext } from './controllers/controller.js';
 import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';

@@ -1,20 +1,27 @@
 /** Carries out the orders that come to a member's port for peers, from `vedette group` or from another member. */
 import type { Logger } from '../base/log/logger.js';
+import { parseJson } from '../base/platform/json-shapes.js';
 import type { Administrator } from './access/administrator.js';
 import type { Ledger } from './access/ledger.js';
 import { listChanges } from './access/listing.js';
 import type { SecretController } from './access/secret-controller.js';
+import type { ServerLink } from './access/server-link.js';
 import type { Admitter } from './admission/admitter.js';
 import { decideFormation } from './decisions/formation.js';
 import { objectionToLoss } from './decisions/accept-loss.js';
 import { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
-import type { Controller } from './controllers/controller.js';
+import { ServerViews } from './decisions/server-views.js';
+import { decideChange, decideFinish } from './decisions/sharded-layout.js';
+import { layoutRequestShape } from './model/layout.js';
+import { isMemberName } from './model/member-list.js';
 import { wordsOf } from './model/note-kinds.js';
 import { sentenceOf, type Report } from './model/report.js';
+import { projectionIn } from './model/server-reports.js';
 import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
+import type { Servers } from './supervision/servers.js';
 
 /** A member at the moment of an order. */
 export interface OrderContext {
@@ -33,14 +40,16 @@ export interface OrderContext {
 
 export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
   const { report, servers, folder, peers, administrator } = context;
-  if (order === 'prove-lead') return proveLead(administrator.linkTo(isMemberName(subject) ? subject : report.name), done);
+  if (order === 'prove-lead')
+    return proveLead(administrator.linkTo(isMemberName(subject) ? subject : report.name), done);
   if (order === 'list-changes') {
     const { changes, files } = context.ledger;
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`The operator orders ${order}.`);
-  if (order === 'change-layout' || order === 'finish-layout') return changeLayout(context, order, subject, done);
-if (!context.isRunning || folder.pending !== null)
+  if (order === 'change-layout' || order === 'finish-layout')
+    return changeLayout(context, order, subject, done);
+  if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has ended; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
   switch (order) {
@@ -66,7 +75,12 @@ if (!context.isRunning || folder.pending !== null)
   }
 }
 
-function changeLayout({ servers, isRunning }: OrderContext, order: Order, subject: string, done: OrderDone): void {
+function changeLayout(
+  { servers, isRunning }: OrderContext,
+  order: Order,
+  subject: string,
+  done: OrderDone,
+): void {
   const { layouts } = servers;
   if (layouts === null) return done('this group was set up without --shards');
   if (!isRunning || !servers.haveBegun) return done('this member takes no part in a group; try again');
@@ -77,14 +91,21 @@ function changeLayout({ servers, isRunning }: OrderContext, order: Order, subjec
 }
 
 /** @param subject the server; it may be empty if the member has only one */
-function acceptLoss({ servers, peers }: OrderContext, groupView: GroupView, subject: string, done: OrderDone): void {
+function acceptLoss(
+  { servers, peers }: OrderContext,
+  groupView: GroupView,
+  subject: string,
+  done: OrderDone,
+): void {
   const placed = servers
     .placedIn(new ServerViews(groupView))
     .find(({ supervisor }) => supervisor === servers.single || supervisor.name === subject);
   const controller = placed?.supervisor.controller;
   if (!placed || !controller) return done('this member has no server of that shard');
   const { own } = placed.view;
-  const others = peers.reports.flatMap((report) => projectionIn(groupView.group)?.reportsOf(report) ?? report);
+  const others = peers.reports.flatMap(
+    (report) => projectionIn(groupView.group)?.reportsOf(report) ?? report,
+  );
   const objection = own.trouble === undefined ? objectionToLoss(own, others) : sentenceOf(own.trouble);
   if (objection === null) controller.acceptLoss(placed.view, done);
   else done(objection);

@@ -1,74 +1,86 @@
 /** Assembles a member's report from its parts. */
+import type { Logger } from '../base/log/logger.js';
+import type { Administrator } from './access/administrator.js';
+import type { Ledger } from './access/ledger.js';
+import type { Passwords } from './access/passwords.js';
+import type { KnownAddresses } from './addresses/known-addresses.js';
+import type { Folder } from './directory/folder.js';
 import type { Exchange } from './exchange.js';
 import type { Forming } from './forming.js';
+import { stampOf } from './model/keyring.js';
+import type { AccessReport, Report } from './model/report.js';
+import type { Machine, MemberSettings } from './model/settings.js';
+import type { Notes } from './notes.js';
+import type { Peers } from './peers/peers.js';
+import type { Servers } from './supervision/servers.js';
 
 export interface MemberParts {
-readonly machine: Machine;
-readonly settings: MemberSettings;
-readonly log: Logger;
-readonly runId: string;
-readonly folder: Folder;
-readonly passwords: Passwords;
-readonly ledger: Ledger;
-readonly administrator: Administrator;
-readonly peers: Peers;
-readonly addresses: KnownAddresses;
-readonly forming: Forming;
-readonly notes: Notes;
-readonly exchange: Exchange;
-readonly servers: Servers;
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly log: Logger;
+  readonly runId: string;
+  readonly folder: Folder;
+  readonly passwords: Passwords;
+  readonly ledger: Ledger;
+  readonly administrator: Administrator;
+  readonly peers: Peers;
+  readonly addresses: KnownAddresses;
+  readonly forming: Forming;
+  readonly notes: Notes;
+  readonly exchange: Exchange;
+  readonly servers: Servers;
 }
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
 
 export function ownReport(parts: MemberParts, status: MemberStatus): Report {
-    const { settings, folder } = parts;
-    const { state } = folder;
-    return {
-      name: settings.self,
-      id: state.id,
-      runId: parts.runId,
-      list: settings.list,
-      agreedNames: state.names,
-      formerName: state.name === settings.self ? state.formerName : state.name,
-      reachedRuns: parts.peers.reports.map(({ name, runId }) => ({ name, runId })),
-      addresses: parts.addresses.shared,
-      zone: settings.zone,
-      machine: settings.machineName,
-      shardLabel: settings.shardLabel,
-      group: state.group,
-      roster: folder.pending === null ? parts.forming.roster : null,
-      hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
-      passwordHashes: parts.passwords.ownHashes,
-      phase:
-        status.phase === 'running' && state.group !== null && !parts.servers.haveBegun ? 'retired' : status.phase,
-      isLeaving: status.isLeaving,
-      notes: parts.notes.texts,
-      typedNotes: parts.notes.all,
-      access: accessReport(parts),
-      changedSettings: parts.ledger.changedSettings,
-      hasObserverUser: true,
-      backup: status.backup,
-      slowLogSerial: parts.exchange.slowLog.serial || undefined,
-      ...parts.servers.describe(status.phase === 'running'),
- isReady: status.isReady,
- trouble: status.trouble,
-    };
-  }
+  const { settings, folder } = parts;
+  const { state } = folder;
+  return {
+    name: settings.self,
+    id: state.id,
+    runId: parts.runId,
+    list: settings.list,
+    agreedNames: state.names,
+    formerName: state.name === settings.self ? state.formerName : state.name,
+    reachedRuns: parts.peers.reports.map(({ name, runId }) => ({ name, runId })),
+    addresses: parts.addresses.shared,
+    zone: settings.zone,
+    machine: settings.machineName,
+    shardLabel: settings.shardLabel,
+    group: state.group,
+    roster: folder.pending === null ? parts.forming.roster : null,
+    hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
+    passwordHashes: parts.passwords.ownHashes,
+    phase:
+      status.phase === 'running' && state.group !== null && !parts.servers.haveBegun
+        ? 'retired'
+        : status.phase,
+    isLeaving: status.isLeaving,
+    notes: parts.notes.texts,
+    typedNotes: parts.notes.all,
+    access: accessReport(parts),
+    changedSettings: parts.ledger.changedSettings,
+    hasObserverUser: true,
+    backup: status.backup,
+    slowLogSerial: parts.exchange.slowLog.serial || undefined,
+    ...parts.servers.describe(status.phase === 'running'),
+    isReady: status.isReady,
+    trouble: status.trouble,
+  };
+}
 
-  function accessReport(parts: MemberParts): AccessReport {
-    const { hash } = parts.machine.platform;
-    const { keyring } = parts.folder;
-    return {
-      ledger: parts.ledger.digest,
-      keyring: stampOf(hash, keyring),
-      appliedKeyring: parts.servers.appliedKeyring && stampOf(hash, parts.servers.appliedKeyring),
-      isChangingSecret: keyring.step !== 'settled',
-      hasOldPassword: parts.passwords.hasGivenUpPassword,
-      arePasswordsDisputed: parts.passwords.areDisputed,
-      isOpenToClients: parts.settings.isOpenToClients,
-      ...parts.administrator.report,
-    };
-  }
-
-  
+function accessReport(parts: MemberParts): AccessReport {
+  const { hash } = parts.machine.platform;
+  const { keyring } = parts.folder;
+  return {
+    ledger: parts.ledger.digest,
+    keyring: stampOf(hash, keyring),
+    appliedKeyring: parts.servers.appliedKeyring && stampOf(hash, parts.servers.appliedKeyring),
+    isChangingSecret: keyring.step !== 'settled',
+    hasOldPassword: parts.passwords.hasGivenUpPassword,
+    arePasswordsDisputed: parts.passwords.areDisputed,
+    isOpenToClients: parts.settings.isOpenToClients,
+    ...parts.administrator.report,
+  };
+}

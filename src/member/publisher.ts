@@ -1,5 +1,6 @@
 /** Decides when a member's subscribers get an update, and stamps each version of its report and its routing. */
-import type { Report } from './model/report.js';
+import { shardedLayoutOf } from './model/layout.js';
+import type { Report, ServerReport } from './model/report.js';
 import type { Routing } from './model/routing.js';
 import { hasReached, type Deadlines } from './model/schedule.js';
 import type { Topic } from './peers/protocol.js';
@@ -33,7 +34,16 @@ export class Publisher {
     ];
     // These change often, or at all members together.
     const batched = JSON.stringify([
-      backup, notes, reachedRuns, addresses, [report, ...(servers ?? [])].map(({ typedNotes, fitness, silenceLimitMs }) => [typedNotes, fitness, silenceLimitMs])]);
+      backup,
+      notes,
+      reachedRuns,
+      addresses,
+      [report, ...(servers ?? [])].map(({ typedNotes, fitness, silenceLimitMs }) => [
+        typedNotes,
+        fitness,
+        silenceLimitMs,
+      ]),
+    ]);
     const isRevised =
       this.hasChanged('urgent', urgent) ||
       (batched !== this.published.get('batched') &&

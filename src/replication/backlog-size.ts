@@ -1,4 +1,5 @@
 /** Applies `repl-backlog-size`. With `repl-backlog-follows-maxmemory` it is derived, because the backlog counts as used memory. */
+import { memoryLimitBytes } from '../base/config/memory-limit.js';
 import type { Server } from '../engine/server/server.js';
 
 const LEAST_BYTES = 16 * 1024;
@@ -9,16 +10,23 @@ const SHARE_OF_LIMIT = 1 / 32;
 
 export function followBacklogSize({ config, platform }: Server, resize: (sizeBytes: number) => void): void {
   let appliedBytes = config.values['repl-backlog-size'];
-  config.follow(['repl-backlog-size', 'repl-backlog-follows-maxmemory', 'maxmemory', 'maxmemory-divisor'], () => {
-    const { values } = config;
-    // The operator has chosen a size with CONFIG SET.
-    if (values['repl-backlog-size'] !== appliedBytes) config.assign('repl-backlog-follows-maxmemory', false);
-    if (values['repl-backlog-follows-maxmemory']) {
-      const shareBytes =
-        memoryLimitBytes(values) * SHARE_OF_MAXMEMORY || platform.memory.limitBytes() * SHARE_OF_LIMIT;
-      config.assign('repl-backlog-size', Math.max(LEAST_BYTES, Math.min(MOST_BYTES, Math.floor(shareBytes))));
-    }
-    appliedBytes = values['repl-backlog-size'];
-    resize(appliedBytes);
-  });
+  config.follow(
+    ['repl-backlog-size', 'repl-backlog-follows-maxmemory', 'maxmemory', 'maxmemory-divisor'],
+    () => {
+      const { values } = config;
+      // The operator has chosen a size with CONFIG SET.
+      if (values['repl-backlog-size'] !== appliedBytes)
+        config.assign('repl-backlog-follows-maxmemory', false);
+      if (values['repl-backlog-follows-maxmemory']) {
+        const shareBytes =
+          memoryLimitBytes(values) * SHARE_OF_MAXMEMORY || platform.memory.limitBytes() * SHARE_OF_LIMIT;
+        config.assign(
+          'repl-backlog-size',
+          Math.max(LEAST_BYTES, Math.min(MOST_BYTES, Math.floor(shareBytes))),
+        );
+      }
+      appliedBytes = values['repl-backlog-size'];
+      resize(appliedBytes);
+    },
+  );
 }

@@ -42,11 +42,19 @@ function measure(phase) {
 }
 
 for (const host of members)
-  world.start(host, { members, shardCount: shards, downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachines: true });
+  world.start(host, {
+    members,
+    shardCount: shards,
+    downAfterMs: DEFAULT_DOWN_AFTER_MS,
+    watchesMachines: true,
+  });
 world.until(() => members.every((host) => world.isReady(host)), 120_000);
 world.advance(SETTLING_MS);
 const idle = measure('idle');
 world.losePower(members[0]);
 const failover = measure('after the loss of a machine');
 if (numbers.some((number) => world.mastersOf(number).length !== 1)) throw new Error('A shard has no master');
-printTable(`Sent by one of ${machines} machines with ${shards} shards, over ${seconds} s`, [...idle, ...failover]);
+printTable(`Sent by one of ${machines} machines with ${shards} shards, over ${seconds} s`, [
+  ...idle,
+  ...failover,
+]);

@@ -12,8 +12,12 @@ test.skipIf(process.platform !== 'linux')(
   { timeout: 600_000 },
   async () => {
     const members = await formed(THREE, '--shards', '2');
-    expect(readdirSync(members.folderOf(1))).toEqual(expect.arrayContaining(['member', 'shard-1', 'shard-2']));
-    const cluster = new Cluster([{ host: members.hostOf(2), port: members.port + 10_000 }], { redisOptions: { password: 'secret' } });
+    expect(readdirSync(members.folderOf(1))).toEqual(
+      expect.arrayContaining(['member', 'shard-1', 'shard-2']),
+    );
+    const cluster = new Cluster([{ host: members.hostOf(2), port: members.port + 10_000 }], {
+      redisOptions: { password: 'secret' },
+    });
     onTestFinished(() => cluster.disconnect());
     await Promise.all(KEYS.map((key) => cluster.set(key, key)));
     cluster.disconnect();

@@ -3,9 +3,17 @@ import { expect } from 'vitest';
 import { listAt } from '../../src/apps/simulator/checkers/each-command-once.js';
 import { ServedClient } from '../../src/apps/simulator/serve/served-client.js';
 import { PASSWORD, type ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import type { Reply } from '../../src/client/reply.js';
+import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../../src/member/model/layout.js';
+import { parseMemberName, shardPorts } from '../../src/member/model/member-list.js';
 import { connect, LIMIT_MS } from './served-calls.js';
 
-export const FOUR_SHARDS = { members: ['a', 'b', 'c'], shardCount: 4, downAfterMs: 3000, watchesMachines: true };
+export const FOUR_SHARDS = {
+  members: ['a', 'b', 'c'],
+  shardCount: 4,
+  downAfterMs: 3000,
+  watchesMachines: true,
+};
 export const TWO_SHARDS = { ...FOUR_SHARDS, shardCount: 2 };
 /** One key in each quarter of the slots. */
 export const QUARTER_KEYS = ['{b}list', '{c}list', '{d}list', '{a}list'];
@@ -14,8 +22,17 @@ export function layoutAt(world: ServedWorld, host: string): ShardedLayout {
   return shardedLayoutOf(world.machine(host).member!.report.group)!;
 }
 
-export function changeLayout(world: ServedWorld, host: string, shardCount?: number, hosts?: readonly string[]): string | null {
-  return world.order(host, 'change-layout', JSON.stringify({ shardCount, machines: hosts?.map((each) => parseMemberName(each)) }));
+export function changeLayout(
+  world: ServedWorld,
+  host: string,
+  shardCount?: number,
+  hosts?: readonly string[],
+): string | null {
+  return world.order(
+    host,
+    'change-layout',
+    JSON.stringify({ shardCount, machines: hosts?.map((each) => parseMemberName(each)) }),
+  );
 }
 
 export function callShard(world: ServedWorld, host: string, shard: number, ...args: string[]): Reply {
@@ -42,18 +59,40 @@ export function untilConverged(world: ServedWorld, hosts: readonly string[]): vo
 
 export function moveSlots(world: ServedWorld, from: number, to: number, first: number, last: number): void {
   const [[source], [target]] = [world.mastersOf(from), world.mastersOf(to)];
-  const node = () => world.machine(target).member!.report.servers!.find(({ shard }) => shard.number === to)!.server!.node!;
+  const node = () =>
+    world.machine(target).member!.report.servers!.find(({ shard }) => shard.number === to)!.server!.node!;
   const { id, slots } = node();
-  expect(callShard(world, source, from, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${first}`, `${last}`, 'NODE', id)).toBe('OK');
+  expect(
+    callShard(
+      world,
+      source,
+      from,
+      'CLUSTER',
+      'MIGRATESLOTS',
+      'SLOTSRANGE',
+      `${first}`,
+      `${last}`,
+      'NODE',
+      id,
+    ),
+  ).toBe('OK');
   world.until(() => node().slots === slots + last - first + 1, LIMIT_MS);
 }
 
 /** Writes to all shards through one proxy while `act` runs, and checks that no write is lost or repeated. Returns the writers. */
-export function whileWriting(world: ServedWorld, host: string, act: () => void, mayFail = false): ServedClient[] {
+export function whileWriting(
+  world: ServedWorld,
+  host: string,
+  act: () => void,
+  mayFail = false,
+): ServedClient[] {
   const clients = QUARTER_KEYS.map((key) => new ServedClient(world, `${key}-${world.nowMs}`, () => [host]));
   const untilAllWrite = (): void => {
     const counts = clients.map(({ acknowledged }) => acknowledged.size);
-    world.until(() => clients.every(({ acknowledged }, index) => acknowledged.size > counts[index] + 1), LIMIT_MS);
+    world.until(
+      () => clients.every(({ acknowledged }, index) => acknowledged.size > counts[index] + 1),
+      LIMIT_MS,
+    );
   };
   untilAllWrite();
   act();
@@ -65,7 +104,9 @@ export function whileWriting(world: ServedWorld, host: string, act: () => void, 
   for (const client of clients) {
     client.stop();
     const stored = masters.flatMap((server) => listAt(server, client.key));
-    expect(stored.filter((number) => client.acknowledged.has(number))).toEqual([...client.acknowledged.keys()]);
+    expect(stored.filter((number) => client.acknowledged.has(number))).toEqual([
+      ...client.acknowledged.keys(),
+    ]);
     if (!mayFail) expect(client.errors).toEqual([]);
   }
   return clients;

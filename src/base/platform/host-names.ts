@@ -70,8 +70,8 @@ export class HostNames {
    */
   resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
     const listed = this.book?.replacesLookUps === true ? this.book.lastAddresses(name) : null;
- if (listed !== null) return this.timers.after(0, () => callback(null, listed, false));
-const known = this.lastAnswer(name);
+    if (listed !== null) return this.timers.after(0, () => callback(null, listed, false));
+    const known = this.lastAnswer(name);
     if (known !== undefined && this.clock.monotonicMs() < known.answeredAtMs + REUSE_MS)
       return this.timers.after(0, () => callback(null, known.addresses, false));
     const caller: Caller = { callback, onMoved, timer: null };

@@ -189,8 +189,8 @@ export type ResolveCallback = (
 
 /** The addresses that a process knows without a name server. */
 export interface AddressBook {
- /** Another process keeps the book current, so the names in it are not looked up. */
- readonly replacesLookUps?: boolean;
+  /** Another process keeps the book current, so the names in it are not looked up. */
+  readonly replacesLookUps?: boolean;
   /** The addresses to use while the name does not resolve; null if there are none. */
   lastAddresses(name: string): readonly string[] | null;
   /** The address on this machine for an outer one, which the machine itself may not reach. Null for all others. */

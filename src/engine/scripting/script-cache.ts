@@ -2,6 +2,7 @@
  * The scripts of EVAL and SCRIPT LOAD by their SHA-1. SCRIPT FLUSH removes them. Those that came only with EVAL are also evicted when
  * they take much memory, because a program that puts its values into the source sends a new script each time.
  */
+import { memoryLimitBytes } from '../../base/config/memory-limit.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { BytesMap } from '../../base/resp/bytes-map.js';
 import type { Request } from '../../base/resp/request.js';

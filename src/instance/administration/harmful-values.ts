@@ -1,5 +1,6 @@
 /** The values of directives that would stop the writes, copies, failovers or restarts of a group. Pure. */
 import type { ConfigValues, DirectiveName } from '../../base/config/directives/index.js';
+import { memoryLimitBytes } from '../../base/config/memory-limit.js';
 
 const KB = 1024;
 const MB = 1024 * KB;
@@ -37,10 +38,12 @@ const RULES: Rules = {
     values['aof-load-truncated']
       ? null
       : 'The members could not start after a power failure. Keep aof-load-truncated yes.',
-  'repl-backlog-size': (values) => isBacklogTooLarge(values)
+  'repl-backlog-size': (values) =>
+    isBacklogTooLarge(values)
       ? 'The backlog would take the memory of the data. Give repl-backlog-size at most half of maxmemory.'
       : null,
-  maxmemory: (values) => !values['repl-backlog-follows-maxmemory'] && isBacklogTooLarge(values)
+  maxmemory: (values) =>
+    !values['repl-backlog-follows-maxmemory'] && isBacklogTooLarge(values)
       ? 'The backlog would take the memory of the data. Give maxmemory at least twice repl-backlog-size, or lower that size first.'
       : null,
   'client-output-buffer-limit': ({ 'client-output-buffer-limit': limits }) =>
@@ -95,5 +98,5 @@ function tooManyReplicas(values: ConfigValues): string | null {
 }
 
 function isBacklogTooLarge(values: ConfigValues): boolean {
- return values.maxmemory > 0 && values['repl-backlog-size'] > memoryLimitBytes(values) / 2;
+  return values.maxmemory > 0 && values['repl-backlog-size'] > memoryLimitBytes(values) / 2;
 }

@@ -1,5 +1,6 @@
 /** Where a server finds the files of its member. The configuration is in `member/`, or for a shard in `shard-N/member/`. */
 import { basename, dirname, join } from 'node:path';
+import type { Disk } from '../../base/platform/platform.js';
 
 export const STATE_FILE = 'member.json';
 export const SHARD_DIRECTORY = /^shard-\d+$/;
@@ -8,6 +9,7 @@ export const SHARD_DIRECTORY = /^shard-\d+$/;
 export function sharedDirectoryOf(configPath: string, disk: Disk): string {
   const own = dirname(configPath);
   // An operator may have given such a name to the directory of a whole member.
-  const isShard = SHARD_DIRECTORY.test(basename(dirname(own))) && disk.versionSync(join(own, STATE_FILE)) === null;
+  const isShard =
+    SHARD_DIRECTORY.test(basename(dirname(own))) && disk.versionSync(join(own, STATE_FILE)) === null;
   return isShard ? join(own, '..', '..', basename(own)) : own;
 }

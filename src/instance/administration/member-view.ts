@@ -13,6 +13,7 @@ import type { Server } from '../../engine/server/server.js';
 import { LoadFacts } from './load-facts.js';
 import type { MemberChannel } from './member-channel.js';
 import { SlowLogFeed } from './slow-log-feed.js';
+import { REWRITE_REQUEST_MS } from './times.js';
 
 /** The offset moves with each write, so it only travels along. */
 const OFFSET = /^durable_history_offset:.*/m;
@@ -28,7 +29,7 @@ export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   rewriteDeferredAtMs = -Infinity;
-private revision = 0;
+  private revision = 0;
   private configChanges = 0;
   private readonly load: LoadFacts;
   private readonly slowLog: SlowLogFeed;
@@ -92,7 +93,7 @@ private revision = 0;
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_rewrite_waiting', this.isRewriteWaiting);
-info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
+    info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
     return this.server.info.render(['replication']) + info.toString();
@@ -123,10 +124,10 @@ info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
   }
 
   private get isRewriteWaiting(): boolean {
- return this.server.steadyNowMs - this.rewriteDeferredAtMs < REWRITE_REQUEST_MS;
-}
+    return this.server.steadyNowMs - this.rewriteDeferredAtMs < REWRITE_REQUEST_MS;
+  }
 
-private get recordText(): string {
+  private get recordText(): string {
     const { record } = this.replication.group;
     return record === null ? '' : formatRecord(record);
   }
@@ -145,7 +146,7 @@ private get recordText(): string {
       status.loading === null,
       status.aofRewriteInProgress || status.aofRewriteScheduled,
       this.isRewriteWaiting,
-status.aofLastWriteOk,
+      status.aofLastWriteOk,
       role?.link.host,
       role?.link.port,
       role?.link.isUp,

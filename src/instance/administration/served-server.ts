@@ -2,7 +2,7 @@
  * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
  * They never enter the replication stream, the AOF or a snapshot, so no other replica has them.
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import * as v from 'valibot';
 import { formatAddress } from '../../client/address.js';
 import type { OtherLines } from '../../base/config/config-file.js';
@@ -27,6 +27,7 @@ import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
 import { LinkProbes } from './link-probes.js';
 import { MemberChannel } from './member-channel.js';
+import { sharedDirectoryOf } from './member-directory.js';
 import { MemberView } from './member-view.js';
 import {
   busyNoticeShape,
@@ -67,7 +68,7 @@ export class ServedServer implements Administration {
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
   private mayRewrite = true;
-private digest = '';
+  private digest = '';
   private position: Position | undefined;
   private readonly channel = new MemberChannel();
   private heardAtMs = -Infinity;
@@ -202,10 +203,10 @@ private digest = '';
     if (request.isWord(1, 'clock')) return this.correctClock(client, request.text(2));
     if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
     if (request.isWord(1, 'rewrites')) {
- this.mayRewrite = !request.isWord(2, 'defer');
- return reply.ok();
-}
-if (request.isWord(1, 'silent')) {
+      this.mayRewrite = !request.isWord(2, 'defer');
+      return reply.ok();
+    }
+    if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
     }

@@ -7,6 +7,7 @@ import type { ServerConfig } from '../../base/config/server-config.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { AddressBook, Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
+import { sharedDirectoryOf, STATE_FILE } from '../administration/member-directory.js';
 
 export const MEMBER_DIRECTORY = 'member';
 export const LOCK_FILE = 'member.lock';
@@ -16,7 +17,9 @@ export const ADDRESSES_FILE = 'addresses.txt';
 /** The directory `member/` if this process is the part of a member; null otherwise. */
 export function memberDirectoryOf({ filePath }: ServerConfig, disk: Disk): string | null {
   if (filePath === null) return null;
-  return disk.statusSync(join(sharedDirectoryOf(filePath, disk), STATE_FILE)) === null ? null : dirname(filePath);
+  return disk.statusSync(join(sharedDirectoryOf(filePath, disk), STATE_FILE)) === null
+    ? null
+    : dirname(filePath);
 }
 
 /** Tells the member, if there is one, why its server could not load the data. */
@@ -80,7 +83,7 @@ export class Addresses implements AddressBook {
 
 /** The address book of a part. It follows the changes of the member's file. */
 export function addressBookOf(disk: Disk, configPath: string): AddressBook {
- const directory = sharedDirectoryOf(configPath, disk);
+  const directory = sharedDirectoryOf(configPath, disk);
   let version: string | null = null;
   let addresses = new Addresses();
   const current = (): Addresses => {
@@ -91,8 +94,8 @@ export function addressBookOf(disk: Disk, configPath: string): AddressBook {
   };
   return {
     // Otherwise each server of a machine would start its own processes for look-ups.
- replacesLookUps: directory !== dirname(configPath),
-lastAddresses: (name) => current().lastAddresses(name),
+    replacesLookUps: directory !== dirname(configPath),
+    lastAddresses: (name) => current().lastAddresses(name),
     localHostFor: (host, port) => current().localHostFor(host, port),
   };
 }

@@ -34,7 +34,7 @@ export function startService<Composed extends Service>(
     listener.onRoleChange?.(role);
   };
   if (config.filePath !== null && memberDirectoryOf(config, platform.disk) !== null)
- platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
+    platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
   const service = compose({ ...parts, onRoleChange });
   const { clients, shutdown, tls } = service.server;
   const listeners = new Listeners({

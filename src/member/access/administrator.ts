@@ -1,30 +1,19 @@
 /** A member's share in the users and settings of its group. It orders and commits the changes of its servers (server-access.ts). */
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
-import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { Platform } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
-import type { ServerProcess } from '../components/server-process.js';
-import type { Schedule } from '../model/schedule.js';
-import type { Peers } from '../peers/peers.js';
-import { CHANGE_TIMEOUT_MS, PROPAGATION_MS, TOMBSTONE_MS } from '../times.js';
+import type { ServerViews } from '../decisions/server-views.js';
+import { shardedLayoutOf, shardName } from '../model/layout.js';
+import { TOMBSTONE_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
 import { Commit } from './commit.js';
 import { ConfigFiles } from './config-files.js';
 import { LedgerExchange } from './ledger-exchange.js';
-import type { Ledger } from './ledger.js';
-import {
-  hasAllChanges,
-  hasSilentReplica,
-  hasOpenMaster,
-  hasTried,
-  heardIn,
-  ownQuorum,
-  type Quorum,
-} from './quorums.js';
+import type { Quorum } from './quorums.js';
+import { ServerAccess, type ChangeCoordinator, type ServerAccessContext } from './server-access.js';
 import { ServerLink } from './server-link.js';
 
 export interface AdministratorContext extends ServerAccessContext {
@@ -37,7 +26,7 @@ export interface AdministratorContext extends ServerAccessContext {
 export class Administrator implements ChangeCoordinator {
   readonly queue: ChangeQueue;
   readonly ledgerExchange: LedgerExchange;
-  
+
   private readonly servers = new Map<MemberName, ServerAccess>();
   /** Each server from the first waiting command of a batch until its confirmation. The member's turn goes to the first. */
   private readonly waiting = new Set<ServerAccess>();
@@ -45,8 +34,8 @@ export class Administrator implements ChangeCoordinator {
   private readonly conditions: ConditionTimer<'forget'>;
   private readonly commits = new Map<Commit, (problem: string | null) => void>();
   private readonly files: ConfigFiles;
-  
-constructor(private readonly context: AdministratorContext) {
+
+  constructor(private readonly context: AdministratorContext) {
     const { platform, self, ledger, log } = context;
     this.conditions = new ConditionTimer(context.schedule);
     this.queue = new ChangeQueue(platform.clock, () => context.onChange());
@@ -122,7 +111,9 @@ constructor(private readonly context: AdministratorContext) {
     const leader = groupView === null ? undefined : orderingMember(groupView);
     if (groupView === null || leader === undefined) return 'no member with a master answers';
     const [first] = this.waiting;
-    return first === access && this.hasTurnFrom(leader, groupView, round) ? null : 'other members are making changes';
+    return first === access && this.hasTurnFrom(leader, groupView, round)
+      ? null
+      : 'other members are making changes';
   }
 
   takeFile(lines: readonly Assignment[], harmful: readonly Subject[]): void {
@@ -143,7 +134,6 @@ constructor(private readonly context: AdministratorContext) {
     this.context.ledger.record([{ subject, words: null, overrides: [] }]);
     this.commit(done);
   }
-
 
   private takeLostLines(groupView: GroupView): void {
     if (groupView.shards[0].master?.name === groupView.own.name && this.isLedgerShared(groupView))
@@ -173,7 +163,7 @@ constructor(private readonly context: AdministratorContext) {
         if (leads) context.onChange();
       };
       const link = this.linkTo(name);
- if (link !== null) link.askLeads(onAnswer);
+      if (link !== null) link.askLeads(onAnswer);
       else context.askLeads(name, onAnswer);
     };
     this.commits.set(new Commit(context.platform.clock.monotonicMs(), askLeads), done);

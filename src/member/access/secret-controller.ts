@@ -7,6 +7,7 @@ import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
+import { hostsIn } from '../model/layout.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Deadlines } from '../model/schedule.js';
 import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';
@@ -93,7 +94,5 @@ export class SecretController {
 
 /** The members of a shard that is leaving still have data to hand over. */
 export function membersIn({ list, group }: Pick<GroupView, 'list' | 'group'>): MemberName[] {
-  return [
-    ...new Set([...list.names, ...hostsIn(group.layout)]),
-  ].sort();
+  return [...new Set([...list.names, ...hostsIn(group.layout)])].sort();
 }

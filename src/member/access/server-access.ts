@@ -1,4 +1,17 @@
 /** Brings the ledger to one server, opens its gate (instance/administration/access-gate.ts), and takes its changes to the group. */
+import type { Platform } from '../../base/platform/platform.js';
+import type { Assignment, Subject } from '../../instance/administration/changes.js';
+import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
+import type { ServerProcess } from '../components/server-process.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { AccessReport } from '../model/report.js';
+import type { Schedule } from '../model/schedule.js';
+import type { Peers } from '../peers/peers.js';
+import { CHANGE_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
+import type { Ledger } from './ledger.js';
+import { hasAllChanges, hasOpenMaster, hasSilentReplica, hasTried, heardIn, ownQuorum } from './quorums.js';
 import { ServerLink } from './server-link.js';
 
 /** The way of one batch of the server. */
@@ -33,14 +46,18 @@ export class ServerAccess {
 
   private readonly conditions: ConditionTimer<'alone'>;
   private confirms: number | undefined;
-private runId = '';
+  private runId = '';
   private hasTakenEdits = false;
   private work: Work | null = null;
   /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
   private inquiry: { readonly closing: number; readonly round: number } | null = null;
   private keptReplicas: readonly string[] | undefined;
 
-  constructor(readonly name: MemberName, private readonly context: ServerAccessContext, private readonly coordinator: ChangeCoordinator) {
+  constructor(
+    readonly name: MemberName,
+    private readonly context: ServerAccessContext,
+    private readonly coordinator: ChangeCoordinator,
+  ) {
     this.conditions = new ConditionTimer(context.schedule);
   }
 
@@ -57,10 +74,13 @@ private runId = '';
     const { link } = this;
     // A server starts with a closed gate.
     const isApplied = link === null || link.server.run === 0 || link.status?.digest === ledger.digest;
-    return { appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null, isInDoubt: this.isGateClosed };
+    return {
+      appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null,
+      isInDoubt: this.isGateClosed,
+    };
   }
 
-/** Follows the member's server. Called before the member's report is used. */
+  /** Follows the member's server. Called before the member's report is used. */
   attach(server: ServerProcess | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();
@@ -86,7 +106,7 @@ private runId = '';
   instruct(groupView: GroupView | null): void {
     const { ledger } = this.context;
     const status = this.link?.status ?? null;
-const { link, work, confirms, keptReplicas } = this;
+    const { link, work, confirms, keptReplicas } = this;
     const isCutOff = groupView !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(groupView);
     const instruction: Omit<Instruction, 'runId'> = {
       ledger:
@@ -136,8 +156,7 @@ const { link, work, confirms, keptReplicas } = this;
     if (!isSure) return undefined;
     ledger.noteInformed();
     const lines = this.link?.files;
-    if (status !== null && lines && !this.hasTakenEdits)
-      this.coordinator.takeFile( lines, status.harmful);
+    if (status !== null && lines && !this.hasTakenEdits) this.coordinator.takeFile(lines, status.harmful);
     this.hasTakenEdits = status !== null;
     return closing;
   }
@@ -147,7 +166,7 @@ const { link, work, confirms, keptReplicas } = this;
     const { work, context } = this;
     const nowMs = context.platform.clock.monotonicMs();
     if (batch !== null && (work === null || work.batch < batch.number)) {
-      this.commitBatch( batch.number, batch.assignments);
+      this.commitBatch(batch.number, batch.assignments);
     } else if (work === null && wantedBatch !== null) {
       this.coordinator.requestTurn(this);
       this.work = { kind: 'asking', batch: wantedBatch, round: context.peers.beginRound(), sinceMs: nowMs };
@@ -175,10 +194,10 @@ const { link, work, confirms, keptReplicas } = this;
       return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
     }
     const reason = this.coordinator.obstacleToTurn(this, round);
- return reason === null ? null : { reason, isFinal: false };
+    return reason === null ? null : { reason, isFinal: false };
   }
 
-  private commitBatch( batch: number, assignments: readonly Assignment[]): void {
+  private commitBatch(batch: number, assignments: readonly Assignment[]): void {
     const work = { kind: 'committing', batch } as const;
     this.work = work;
     this.coordinator.takeCommands(assignments, (problem) => {
@@ -187,12 +206,10 @@ const { link, work, confirms, keptReplicas } = this;
       this.work = { kind: 'done', batch, problem: problem && `INCOMPLETE ${problem}` };
     });
   }
-
-  }
+}
 
 function isCutOffIn(groupView: GroupView): boolean {
   const quorum = ownQuorum(groupView);
   const count = quorum.filter((name) => groupView.reportOf(name) !== undefined).length;
   return count < majorityOf(quorum.length) && !hasOpenMaster(groupView.others);
 }
-

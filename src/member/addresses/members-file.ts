@@ -6,9 +6,19 @@ import { ServeError } from '../model/errors.js';
 import { checkedList, parseMemberNames, type MemberList, type MemberName } from '../model/member-list.js';
 
 /** @throws ServeError */
-export function readMembersFile(disk: Disk, path: string, defaultPort?: number, shardCount?: number): MemberList {
+export function readMembersFile(
+  disk: Disk,
+  path: string,
+  defaultPort?: number,
+  shardCount?: number,
+): MemberList {
   try {
-    return checkedList(parseMemberNames(disk.readFileSync(path).toString(), defaultPort), [], true, shardCount);
+    return checkedList(
+      parseMemberNames(disk.readFileSync(path).toString(), defaultPort),
+      [],
+      true,
+      shardCount,
+    );
   } catch (error) {
     if (error instanceof ServeError) throw new ServeError('BAD_LIST', `${path}: ${error.message}`);
     if (isSystemError(error)) throw new ServeError('BAD_LIST', `${path}: ${systemErrorText(error)}`);
@@ -26,7 +36,9 @@ export function watchMembersFile(
   log: ChangeLog,
   path: string,
   self: MemberName,
-  defaultPort?: number, shardCount?: number): () => MemberList {
+  defaultPort?: number,
+  shardCount?: number,
+): () => MemberList {
   const read = (): MemberList => {
     const list = readMembersFile(disk, path, defaultPort, shardCount);
     if (list.names.includes(self)) return list;

@@ -165,7 +165,7 @@ export class Admitter {
     const rename = renamingIn(facts);
     try {
       forgetOriginal(folder, rename);
- for (const shard of folder.state.shards ?? []) forgetOriginal(folder.filesOf(shard), rename);
+      for (const shard of folder.state.shards ?? []) forgetOriginal(folder.filesOf(shard), rename);
     } catch (error) {
       if (!isSystemError(error)) throw error;
       const problem = `The files of ${self} cannot be changed: ${systemErrorText(error)}.`;
@@ -186,7 +186,7 @@ export class Admitter {
       names,
       machineAddresses,
       hasLeft: false,
- layoutVote: undefined,
+      layoutVote: undefined,
     };
     folder.save(change, () => {
       log.notice(

@@ -2,7 +2,8 @@
 import { formatAddress } from '../../client/address.js';
 import { asWord } from '../../base/resp/ascii.js';
 import type { AdmissionFacts } from '../decisions/admission.js';
-import type { Folder } from '../directory/folder.js';
+import type { ServerFiles } from '../directory/server-files.js';
+import { shardedLayoutOf, type ShardedLayout } from '../model/layout.js';
 import { addressOf, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { Group } from '../model/report.js';
 

@@ -11,6 +11,7 @@ import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
+  SHARD_BUS_OFFSET,
   votingMembers,
   votingWitness,
   type MemberName,
@@ -136,7 +137,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
     'cluster-enabled yes',
     'cluster-shard-elections yes',
     ...(settings.shardName === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
-'databases 1',
+    'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,
     'cluster-down-when-refused yes',

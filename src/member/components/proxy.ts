@@ -7,8 +7,17 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { Detours } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
-import { addressOf, type MemberName } from '../model/member-list.js';
+import { hostsIn, shardedLayoutOf } from '../model/layout.js';
+import {
+  addressOf,
+  isSharded,
+  proxyPortOf,
+  serverName,
+  type MemberList,
+  type MemberName,
+} from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
+import type { Group } from '../model/report.js';
 import type { Routing } from '../model/routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
 import type { Users } from '../model/users.js';
@@ -46,8 +55,12 @@ export function startGroupProxy(
 export function clusterSeeds({ names }: MemberList, group: Group): HostAndPort[] {
   const layout = shardedLayoutOf(group);
   const serversOf = (name: MemberName): MemberName[] =>
-    layout?.shards.flatMap(({ members, number }) => (members.includes(name) ? serverName(name, number) : [])) ?? [name];
-  return (layout === null ? names : hostsIn(layout)).flatMap((name) => serversOf(name).slice(0, 2)).map((name) => addressOf(name, 'clients'));
+    layout?.shards.flatMap(({ members, number }) =>
+      members.includes(name) ? serverName(name, number) : [],
+    ) ?? [name];
+  return (layout === null ? names : hostsIn(layout))
+    .flatMap((name) => serversOf(name).slice(0, 2))
+    .map((name) => addressOf(name, 'clients'));
 }
 
 /** The callback for the opening of a proxy's ports. */

@@ -10,6 +10,7 @@ import type { Timer } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { localHostOf } from '../addresses/listening.js';
 import type { Folder } from '../directory/folder.js';
+import type { ServerFiles } from '../directory/server-files.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf } from '../model/member-list.js';
 import type { Deadlines } from '../model/schedule.js';
@@ -42,15 +43,15 @@ export interface PartContext {
   readonly settings: MemberSettings;
   readonly users: Users;
   readonly folder: Folder;
- readonly serverFiles: ServerFiles;
+  readonly serverFiles: ServerFiles;
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
   readonly schedule: Deadlines;
   /** False while the server's files are damaged or its disk fails. */
   mayStart(): boolean;
- /** The cores that all servers of the member have used lately. */
- usedCores(): number;
- readonly onChange: () => void;
+  /** The cores that all servers of the member have used lately. */
+  usedCores(): number;
+  readonly onChange: () => void;
   readonly onFailure: (error: ServeError) => void;
 }
 
@@ -150,7 +151,9 @@ export class ServerProcess {
       if (error !== null)
         return this.onExit(`cannot write ${serverFiles.configPath('server')}: ${systemErrorText(error)}`);
       this.context.serverWatch.prepare();
-      const process = machine.startProcess('server', serverFiles.configPath('server'), (how) => this.onExit(how));
+      const process = machine.startProcess('server', serverFiles.configPath('server'), (how) =>
+        this.onExit(how),
+      );
       this.state = { kind: 'running', process };
       this.run = ++this.starts;
       this.context.serverWatch.onStarted(process);

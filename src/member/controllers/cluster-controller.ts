@@ -1,20 +1,18 @@
 /** Keeps one node of a cluster in touch with the others, and in its shard of the layout. */
 import type { NodeView } from '../../client/cluster-nodes.js';
-import type { Proxy } from '../../proxy/proxy.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
+import { firstSlots, shardOf } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { hasJoinedShard, headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
+import { hasJoinedShard, headOf, isOwner } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, type MemberName } from '../model/member-list.js';
+import { addressOf, SHARD_BUS_OFFSET } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import { startGroupProxy } from '../components/proxy.js';
 import type { OwnServer } from '../components/views.js';
-import { FAILBACK_DELAY_MS, PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
+import { PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
 import type { Condition, Controller, ControllerContext } from './controller.js';
 import { keepLogins } from './logins.js';
 
@@ -32,11 +30,14 @@ export interface NodePlacement {
 export class ClusterController implements Controller {
   readonly witness = null;
   readonly server: ServerProcess;
-  private readonly conditions: ConditionTimer<'out'  | 'ghosts'>;
+  private readonly conditions: ConditionTimer<'out' | 'ghosts'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
-  constructor(private readonly context: ControllerContext, private readonly placement: NodePlacement) {
+  constructor(
+    private readonly context: ControllerContext,
+    private readonly placement: NodePlacement,
+  ) {
     this.readFolder();
     this.server = new ServerProcess(context);
     this.conditions = new ConditionTimer(context.schedule);
@@ -59,8 +60,8 @@ export class ClusterController implements Controller {
   reconcile(groupView: GroupView): Condition {
     const { server, context, conditions } = this;
     const { own } = groupView;
- const { layout } = groupView.group;
- const placementNotes = this.placement.reconcile(groupView, server);
+    const { layout } = groupView.group;
+    const placementNotes = this.placement.reconcile(groupView, server);
     const shard = shardOf(layout, own.name);
     const mates = shard?.members.flatMap((name) => groupView.reportOf(name) ?? []) ?? [];
     const { view } = server;
@@ -92,8 +93,9 @@ export class ClusterController implements Controller {
       ...(isStuck && !mayStart
         ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
-      ...placementNotes];
-const hasLogins = keepLogins(server, 'node', context);
+      ...placementNotes,
+    ];
+    const hasLogins = keepLogins(server, 'node', context);
     return { works, isAcknowledged, hasLogins, notes };
   }
 
@@ -108,7 +110,7 @@ const hasLogins = keepLogins(server, 'node', context);
 
   private readFolder(): void {
     const { serverFiles } = this.context;
- this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
+    this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
   }
 
   private meet(groupView: GroupView, nodes: readonly NodeView[]): void {
@@ -116,7 +118,7 @@ const hasLogins = keepLogins(server, 'node', context);
       if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
       const { host, port } = addressOf(name, 'clients');
       const { network, platform } = this.context.machine;
- const ports = this.context.settings.shardName === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
+      const ports = this.context.settings.shardName === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
       network.resolve(host, (error, first, _isLastKnown, all) => {
         // The node may listen on only one of its addresses, so the attempts differ.
         const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
@@ -171,7 +173,8 @@ const hasLogins = keepLogins(server, 'node', context);
       server.order(['CLUSTER', 'RESET', 'SOFT']);
     } else if (head !== null && head !== own && headId !== undefined && headId !== ownMaster) {
       const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
-      if (isKnown && placement.mayCopy(head) && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
+      if (isKnown && placement.mayCopy(head) && this.isDue('replicate'))
+        server.order(['CLUSTER', 'REPLICATE', headId]);
     }
   }
 
@@ -192,4 +195,3 @@ function knowsAllOwners({ info }: OwnServer): boolean {
 function knows(nodes: readonly NodeView[], id: string | undefined): boolean {
   return nodes.some((node) => node.id === id && node.isConnected);
 }
-

@@ -14,8 +14,8 @@ export interface ControllerContext extends PartContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
   /** Null for a witness. */
- proxy(): Proxy | null;
-configurationFacts(): ConfigurationFacts;
+  proxy(): Proxy | null;
+  configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
 }
 
@@ -46,7 +46,7 @@ export interface Controller {
   /** Makes this member's data the group's. The callback gets the reason against it, or null. */
   acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void;
   /** Ends the server. A master hands over first. */
- stop(callback: () => void): void;
- /** Ends the rest, after the proxy has stopped. */
- close?(): void;
+  stop(callback: () => void): void;
+  /** Ends the rest, after the proxy has stopped. */
+  close?(): void;
 }

@@ -1,10 +1,11 @@
 /** Applies decisions/departure.ts, and keeps a member out that has left. */
 import type { Logger } from '../../base/log/logger.js';
+import type { ServerProcess } from '../components/server-process.js';
 import { decideDeparture } from '../decisions/departure.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Controller } from './controller.js';
+import type { Note } from '../model/note-kinds.js';
 
 export class Departure {
   /** The members of the list for which this member has ended its parts. */
@@ -37,19 +38,19 @@ export class Departure {
   }
 
   /** Updates the state of a member that may have left. Returns null when it may start its parts, and otherwise the notes. */
- prepareReturn(groupView: GroupView): Note[] | null {
- const { folder } = this;
-if (
+  prepareReturn(groupView: GroupView): Note[] | null {
+    const { folder } = this;
+    if (
       folder.state.hasLeft === true &&
       !groupView.others.some(({ list }) => list.names.includes(groupView.own.name))
     )
-      return ([
+      return [
         {
           kind: 'problem',
           text: `${groupView.own.name} has left the group.`,
           detail: 'It returns when the others list it again.',
         },
-      ]);
+      ];
     // The group may have ended durable mode while this member had left. Then it joins as a new one does.
     const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
     // Other members that have left may still answer, with the size of their time.
@@ -59,10 +60,10 @@ if (
       folder.save({ group: { ...groupView.group, size } }, () => undefined);
     else if (folder.state.hasLeft === true) folder.save({ hasLeft: false }, () => undefined);
     else return null;
- return [];
-}
+    return [];
+  }
 
-/** Whether a member without parts must not start them. */
+  /** Whether a member without parts must not start them. */
   holdsBack(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(

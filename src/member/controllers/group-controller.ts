@@ -6,7 +6,6 @@
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { allMembers } from '../../failover/durable/group-record.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../operations/monitoring/model/only-copy.js';
-import type { Proxy } from '../../proxy/proxy.js';
 import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
@@ -19,7 +18,6 @@ import type { Note } from '../model/note-kinds.js';
 import type { Report, ServerView } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import { startGroupProxy } from '../components/proxy.js';
 import { outsideReplicasOf } from '../components/views.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
@@ -102,7 +100,8 @@ export class GroupController implements Controller {
     const former = this.announcer?.current;
     const announcer = (this.announcer ??= new Announcer(context, groupView, this.savedPortLines));
     announcer.follow(groupView);
-    if (announcer.current !== former) this.context.proxy()?.tellMaster(addressOf(announcer.current.master, 'server'));
+    if (announcer.current !== former)
+      this.context.proxy()?.tellMaster(addressOf(announcer.current.master, 'server'));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, groupView);
     this.port.show(groupView, this.vote);
     this.tellAnnouncements(groupView, announcer);
@@ -135,7 +134,8 @@ export class GroupController implements Controller {
       (!leader.list.witnesses.includes(own.name) ||
         leader.server?.committed?.list.includes(own.name) === false);
     const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
-    const serves = this.server === null ? votes : own.server?.counts === true && this.context.proxy()?.isReady === true;
+    const serves =
+      this.server === null ? votes : own.server?.counts === true && this.context.proxy()?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
       groupView.shard.isWritable &&

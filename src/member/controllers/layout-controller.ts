@@ -1,5 +1,21 @@
 /** Keeps this member's copy of a sharded layout, and takes part in the agreement on its next version. */
-import { decideConsensus } from '../decisions/layout-consensus.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { acceptorsOf, decideConsensus, isLayoutMajority } from '../decisions/layout-consensus.js';
+import { convergedLayout, isDrainedShard } from '../decisions/sharded-layout.js';
+import type { Folder } from '../directory/folder.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import {
+  isSameShard,
+  shardedLayoutOf,
+  shardName,
+  type NamedShard,
+  type ShardedLayout,
+} from '../model/layout.js';
+import type { Group } from '../model/report.js';
+import { hasReached, type Schedule } from '../model/schedule.js';
+import type { OrderDone } from '../peers/protocol.js';
+import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
 
 interface PendingChange {
   /** Returns the layout itself if it has the change, and a text if the change is refused. */
@@ -47,17 +63,23 @@ export class LayoutController {
     const hasMajority = isLayoutMajority(layout, all);
     if (!hasMajority && own.layoutVote === undefined)
       this.finish('most machines do not answer, so the layout was not changed; try again');
-    const isCoordinator = own.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
+    const isCoordinator =
+      own.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
     const drained = layout.shards.filter((shard) =>
       this.conditions.hasHeld(shardName(shard), isDrainedShard(groupView, layout, shard), PROPAGATION_MS),
     );
     const wanted = hasMajority
-      ? (this.requested(groupView, layout) ?? (isCoordinator ? convergedLayout(groupView, layout, drained) : layout))
+      ? (this.requested(groupView, layout) ??
+        (isCoordinator ? convergedLayout(groupView, layout, drained) : layout))
       : layout;
     const ballot = JSON.stringify(own.layoutVote?.promised ?? null);
     if (ballot !== this.ballot) this.conditions.hasHeld('stalled', false, 0);
     this.ballot = ballot;
-    const isStalled = this.conditions.hasHeld('stalled', hasMajority && own.layoutVote !== undefined, PEER_TIMEOUT_MS);
+    const isStalled = this.conditions.hasHeld(
+      'stalled',
+      hasMajority && own.layoutVote !== undefined,
+      PEER_TIMEOUT_MS,
+    );
     const step = decideConsensus({
       self: own.name,
       committed: layout,

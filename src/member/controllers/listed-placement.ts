@@ -1,5 +1,16 @@
 /** The placement of a `--cluster` member's node. The layout follows from the list of members (decisions/layout.ts). */
+import type { NodeView } from '../../client/cluster-nodes.js';
+import type { ServerProcess } from '../components/server-process.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
+import { isOwner, shouldTakeBack } from '../decisions/shard.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { Layout, Shard } from '../model/layout.js';
+import type { MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import { FAILBACK_DELAY_MS } from '../times.js';
 import type { NodePlacement } from './cluster-controller.js';
+import type { ControllerContext } from './controller.js';
 
 export class ListedPlacement implements NodePlacement {
   private readonly conditions: ConditionTimer<'uneven'>;
@@ -21,13 +32,18 @@ export class ListedPlacement implements NodePlacement {
   }
 
   reconcile(groupView: GroupView, server: ServerProcess): Note[] {
-    const { own, list, group: { layout } } = groupView;
+    const {
+      own,
+      list,
+      group: { layout },
+    } = groupView;
     this.keepLayout(groupView, server.view?.nodes);
     const shard = shardOf(layout, own.name);
     const isUneven = layout !== null && shard !== undefined && shouldTakeBack(groupView, layout, shard);
-    if (server.view !== null && this.conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS)) this.takeShardBack(server);
+    if (server.view !== null && this.conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS))
+      this.takeShardBack(server);
     return [
-...this.rebalancingNotes(groupView, layout, shard),
+      ...this.rebalancingNotes(groupView, layout, shard),
       ...(isUneven ? [unevenSpreadNote(own.name)] : []),
       ...(shard === undefined && groupView.agreementOn(list) !== null
         ? [
@@ -38,9 +54,9 @@ export class ListedPlacement implements NodePlacement {
           ]
         : []),
     ];
-    }
+  }
 
-/** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
+  /** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
   private keepLayout(groupView: GroupView, nodes: readonly NodeView[] | undefined): void {
     const { own, group, list } = groupView;
     const { folder, log } = this.context;
@@ -79,8 +95,7 @@ export class ListedPlacement implements NodePlacement {
       ? []
       : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
   }
-
-  }
+}
 
 /** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
 function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {

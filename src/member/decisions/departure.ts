@@ -1,9 +1,11 @@
 /** Decides when a member leaves that the others do not list any more. It runs its parts until a committed record lacks it. Pure. */
+import { shardedLayoutOf } from '../model/layout.js';
 import type { MemberList, MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import { sizeOf } from './group-size.js';
 import { shardOf } from './layout.js';
 import type { GroupView } from './group-view.js';
+import { acceptorsOf } from './layout-consensus.js';
 import { isOwner } from './shard.js';
 
 /** A master never takes its own vote away, so it hands over first. */
@@ -15,7 +17,8 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
   const [{ list }] = successors;
   const sharded = shardedLayoutOf(group);
   // The layout has a member until its shards have committed records without it.
-  if (sharded !== null) return acceptorsOf(sharded).includes(own.name) || own.servers?.length !== 0 ? 'stay' : 'leave';
+  if (sharded !== null)
+    return acceptorsOf(sharded).includes(own.name) || own.servers?.length !== 0 ? 'stay' : 'leave';
   const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
   const copies = successors.filter(({ name }) =>
     list.isCluster ? hasPlace(name) : !list.witnesses.includes(name),

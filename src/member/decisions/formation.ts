@@ -7,7 +7,7 @@
  */
 import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
-import { dataMembers, describeList, majorityOf, type MemberName } from '../model/member-list.js';
+import { dataMembers, describeList, isSharded, majorityOf, type MemberName } from '../model/member-list.js';
 import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
 import type { Group, Report } from '../model/report.js';
 

@@ -1,8 +1,16 @@
 /** The group view: leader, term, voters and health, as a pure function of the members' latest reports. All other decisions read it. */
 import { invariant } from '../../failover/durable/invariant.js';
 import type { Contacts } from '../model/contact.js';
-import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import { hostsOf, shardedLayoutOf, type Layout } from '../model/layout.js';
+import {
+  describeList,
+  isSharded,
+  majorityOf,
+  type MemberList,
+  type MemberName,
+} from '../model/member-list.js';
 import type { Group, Report } from '../model/report.js';
+import { reportForShard } from '../model/server-reports.js';
 import { announcementsIn, newestOf } from './announcement.js';
 import { shardViewOf, type ShardView } from './leadership.js';
 import { Links } from './links.js';
@@ -34,12 +42,12 @@ export class GroupView {
 
   private readonly reports: ReadonlyMap<MemberName, Report>;
 
-/** @param sibling a view of the same reports, whose results are used again */
-constructor(
+  /** @param sibling a view of the same reports, whose results are used again */
+  constructor(
     readonly own: Report,
     readonly group: Group,
     readonly contacts: Contacts,
- sibling?: GroupView,
+    sibling?: GroupView,
   ) {
     this.list = own.list;
     this.others = [...contacts.values()].flatMap((contact) => {
@@ -51,7 +59,7 @@ constructor(
     );
     const all = (this.all = [own, ...this.others]);
     this.reports = new Map(all.map((report) => [report.name, report]));
-const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
+    const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
     this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
     if (group.layout === null) {
       // While the list changes, the leader may be missing in it.
@@ -82,7 +90,9 @@ const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
     let text: string | undefined;
     const reports = list.names.flatMap((name) => this.reportOf(name) ?? []);
     const isAgreed = reports.every(
-      (report) => report.phase === 'running' && (report.list === list || describeList(report.list) === (text ??= describeList(list))),
+      (report) =>
+        report.phase === 'running' &&
+        (report.list === list || describeList(report.list) === (text ??= describeList(list))),
     );
     return isAgreed && reports.length === list.names.length ? reports : null;
   }
@@ -136,7 +146,11 @@ const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
     const named = isSharded(this.list) ? shardedLayoutOf(this.group)?.shards : undefined;
     return layout.shards.map((shard, index) => {
       const reports = hostsOf(shard).flatMap((name) => this.reportOf(name) ?? []);
-      return shardViewOf(shard.members, named ? reports.map((report) => reportForShard(report, named[index])) : reports, null);
+      return shardViewOf(
+        shard.members,
+        named ? reports.map((report) => reportForShard(report, named[index])) : reports,
+        null,
+      );
     });
   }
 }
@@ -153,7 +167,10 @@ function checkInvariants(view: GroupView): void {
     if (master === null) continue;
     invariant(master.server?.isLeading === true, 'a master confirms its role');
     invariant(master.name === leader?.name && master.server.term === leader.term, 'the master is the leader');
-    invariant(group.layout === null || hostsOf(group.layout.shards[index]).includes(master.name), 'a master belongs to its shard');
+    invariant(
+      group.layout === null || hostsOf(group.layout.shards[index]).includes(master.name),
+      'a master belongs to its shard',
+    );
   }
   invariant(view.health !== 'healthy' || view.hasMajority, 'a healthy group has a majority');
 }

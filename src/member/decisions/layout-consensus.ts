@@ -2,7 +2,9 @@
  * The agreement on the next version of a sharded layout: single-decree Paxos, in which a member's stored vote is also its message.
  * With "the greatest version wins", one of two concurrent changes could drop a shard that has received slots. Pure.
  */
-import { hostsIn } from '../model/layout.js';
+import { hostsIn, type Ballot, type LayoutVote, type ShardedLayout } from '../model/layout.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
 
 export type ConsensusStep =
   | { readonly kind: 'wait' }
@@ -26,23 +28,45 @@ export function acceptorsOf(layout: ShardedLayout): MemberName[] {
   return [...new Set([...layout.machines, ...hostsIn(layout)])].sort();
 }
 
-export function isLayoutMajority(layout: ShardedLayout, members: readonly { readonly name: MemberName }[]): boolean {
+export function isLayoutMajority(
+  layout: ShardedLayout,
+  members: readonly { readonly name: MemberName }[],
+): boolean {
   const acceptors = acceptorsOf(layout);
   return members.filter(({ name }) => acceptors.includes(name)).length >= majorityOf(acceptors.length);
 }
 
-export function decideConsensus({ self, committed, reports, proposal, mayOutbid }: ConsensusFacts): ConsensusStep {
+export function decideConsensus({
+  self,
+  committed,
+  reports,
+  proposal,
+  mayOutbid,
+}: ConsensusFacts): ConsensusStep {
   const version = committed.version + 1;
-  const votes = reports.flatMap(({ name, layoutVote }) => (layoutVote?.version === version ? { name, ...layoutVote } : []));
+  const votes = reports.flatMap(({ name, layoutVote }) =>
+    layoutVote?.version === version ? { name, ...layoutVote } : [],
+  );
   const own = votes.find(({ name }) => name === self);
-  const vote = (promised: Ballot, accepted = own?.accepted): ConsensusStep => ({ kind: 'vote', vote: { version, promised, accepted } });
-  const acceptances = votes.flatMap(({ accepted }) => accepted ?? []).sort((a, b) => compare(b.ballot, a.ballot));
+  const vote = (promised: Ballot, accepted = own?.accepted): ConsensusStep => ({
+    kind: 'vote',
+    vote: { version, promised, accepted },
+  });
+  const acceptances = votes
+    .flatMap(({ accepted }) => accepted ?? [])
+    .sort((a, b) => compare(b.ballot, a.ballot));
   const chosen = acceptances.find(({ ballot }) =>
-    isLayoutMajority(committed, votes.filter(({ accepted }) => isSame(accepted?.ballot, ballot))),
+    isLayoutMajority(
+      committed,
+      votes.filter(({ accepted }) => isSame(accepted?.ballot, ballot)),
+    ),
   );
   if (chosen !== undefined) return { kind: 'commit', layout: chosen.layout };
 
-  const highest = votes.map(({ promised }) => promised).sort(compare).at(-1);
+  const highest = votes
+    .map(({ promised }) => promised)
+    .sort(compare)
+    .at(-1);
   if (highest === undefined) return proposal === null ? { kind: 'wait' } : vote({ round: 1, proposer: self });
   const latest = acceptances.at(0);
   const hasAccepted = isSame(own?.accepted?.ballot, highest);
@@ -52,9 +76,12 @@ export function decideConsensus({ self, committed, reports, proposal, mayOutbid 
   // An accepted layout may have been chosen, so it replaces this member's proposal.
   const layout = latest?.layout ?? proposal;
   if (layout === null) return { kind: 'wait' };
-  if (highest.proposer !== self) return mayOutbid ? vote({ round: highest.round + 1, proposer: self }) : { kind: 'wait' };
+  if (highest.proposer !== self)
+    return mayOutbid ? vote({ round: highest.round + 1, proposer: self }) : { kind: 'wait' };
   const promises = votes.filter(({ promised }) => isSame(promised, highest));
-  return !hasAccepted && isLayoutMajority(committed, promises) ? vote(highest, { ballot: highest, layout }) : { kind: 'wait' };
+  return !hasAccepted && isLayoutMajority(committed, promises)
+    ? vote(highest, { ballot: highest, layout })
+    : { kind: 'wait' };
 }
 
 function compare(a: Ballot, b: Ballot): number {

@@ -1,4 +1,7 @@
 /** The group view as each server of a member sees it (model/server-reports.ts). Without `--shards` that is the member's view. Pure. */
+import type { Contact } from '../model/contact.js';
+import { isSharded, type MemberName } from '../model/member-list.js';
+import { projectionIn } from '../model/server-reports.js';
 import { GroupView } from './group-view.js';
 
 export class ServerViews {
@@ -24,11 +27,15 @@ export class ServerViews {
     const local: Contact = { kind: 'answered', report: member.own, secret: null, round: Infinity };
     for (const contact of [local, ...member.contacts.values()])
       if (contact.kind === 'answered')
-        for (const report of projection.reportsOf(contact.report)) contacts.set(report.name, { ...contact, report });
+        for (const report of projection.reportsOf(contact.report))
+          contacts.set(report.name, { ...contact, report });
     const [first, ...others] = projection.reportsOf(member.own);
     // A member without servers is like a spare of a cluster.
     this.whole = new GroupView(first ?? { ...member.own, list, group }, group, contacts);
-    this.own = first === undefined ? [] : [this.whole, ...others.map((report) => new GroupView(report, group, contacts, this.whole))];
+    this.own =
+      first === undefined
+        ? []
+        : [this.whole, ...others.map((report) => new GroupView(report, group, contacts, this.whole))];
   }
 
   of(server: MemberName): GroupView | undefined {

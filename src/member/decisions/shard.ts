@@ -1,5 +1,6 @@
 /** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
+import { shardedLayoutOf } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { isFaulty } from './fitness.js';
@@ -80,8 +81,8 @@ export function isSteady(groupView: GroupView): boolean {
 export function isSpreadEvenlyWith(groupView: GroupView, successor: MemberName): boolean {
   const { own, group } = groupView;
   if (group.layout === null) return true;
- // With `--shards` a member that has yielded takes no shard back (master-spread.ts).
- if (shardedLayoutOf(group) !== null) return isOwner(own);
+  // With `--shards` a member that has yielded takes no shard back (master-spread.ts).
+  if (shardedLayoutOf(group) !== null) return isOwner(own);
   const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
   return isOwner(own) && !isUneven(groupView, group.layout, masters);
 }

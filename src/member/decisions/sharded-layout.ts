@@ -1,5 +1,24 @@
 /** The versions of a sharded layout: the first one, those that an operator requests, and the steps to their targets. Pure. */
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import {
+  isPlaced,
+  isSameShard,
+  memoryDivisorOf,
+  shardName,
+  type LayoutRequest,
+  type NamedShard,
+  type ShardedLayout,
+  type ShardId,
+} from '../model/layout.js';
+import { problemOfList, serverName, SHARD_SIZE, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Report } from '../model/report.js';
+import { reportForShard, serverId } from '../model/server-reports.js';
+import type { GroupView } from './group-view.js';
+import { zonesIn, type ZoneOf } from './layout.js';
+import type { ShardView } from './leadership.js';
 import { placeShards } from './placement.js';
+import { isOwner } from './shard.js';
 
 /** No server has this id. */
 const NO_OWNER = '0';
@@ -9,7 +28,9 @@ export function firstShardedLayout(reports: readonly Report[], shardCount: numbe
   const machines = reports.map(({ name }) => name);
   const empty = { version: 0, firstOwners: [], shards: [], machines, isChanging: false };
   const layout = requestedLayout(empty, { shardCount }, zonesIn(reports));
-  const firstOwners = layout.shards.map((shard) => serverId(reports[machines.indexOf(shard.members[0])].id, shard));
+  const firstOwners = layout.shards.map((shard) =>
+    serverId(reports[machines.indexOf(shard.members[0])].id, shard),
+  );
   return { ...layout, firstOwners, isChanging: false };
 }
 
@@ -18,9 +39,15 @@ export function shardCountOf({ shards }: ShardedLayout): number {
 }
 
 /** The result of `change-layout`. Like the other functions here, it returns the same object if nothing changes. */
-export function requestedLayout(layout: ShardedLayout, request: LayoutRequest, zoneOf: ZoneOf): ShardedLayout {
+export function requestedLayout(
+  layout: ShardedLayout,
+  request: LayoutRequest,
+  zoneOf: ZoneOf,
+): ShardedLayout {
   const { shardCount = shardCountOf(layout), machines = layout.machines } = request;
-  const present = Array.from({ length: shardCount }, (_, index) => layout.shards.find(({ number }) => number === index + 1));
+  const present = Array.from({ length: shardCount }, (_, index) =>
+    layout.shards.find(({ number }) => number === index + 1),
+  );
   const targets = placeShards(
     machines.map((name) => ({ name, zone: zoneOf(name) })),
     present.map((shard) => shard?.target ?? []),
@@ -29,26 +56,43 @@ export function requestedLayout(layout: ShardedLayout, request: LayoutRequest, z
   const memoryDivisor = memoryDivisorOf(targets);
   const kept = targets.map((target, index): NamedShard => {
     const shard = present[index];
-    if (shard === undefined) return { number: index + 1, since: layout.version + 1, members: target, target, memoryDivisor };
+    if (shard === undefined)
+      return { number: index + 1, since: layout.version + 1, members: target, target, memoryDivisor };
     // A shard needs its former limit until its slots have left, and its new one before slots arrive.
-    return { ...shard, target, isDraining: undefined, memoryDivisor: Math.min(shard.memoryDivisor, memoryDivisor) };
+    return {
+      ...shard,
+      target,
+      isDraining: undefined,
+      memoryDivisor: Math.min(shard.memoryDivisor, memoryDivisor),
+    };
   });
   const draining = layout.shards
     .filter(({ number }) => number > shardCount)
     .map((shard) => ({ ...shard, target: shard.members, isDraining: true }));
-  return nextVersion(layout, { shards: [...kept, ...draining], machines: machines.toSorted(), isChanging: true });
+  return nextVersion(layout, {
+    shards: [...kept, ...draining],
+    machines: machines.toSorted(),
+    isChanging: true,
+  });
 }
 
 /** The layout after `change-layout`, or the reason against it. */
-export function decideChange(groupView: GroupView, layout: ShardedLayout, request: LayoutRequest): ShardedLayout | string {
+export function decideChange(
+  groupView: GroupView,
+  layout: ShardedLayout,
+  request: LayoutRequest,
+): ShardedLayout | string {
   const { shardCount = shardCountOf(layout), machines = layout.machines } = request;
   const problem = problemOfList({ names: machines, witnesses: [], isCluster: true, shardCount });
   if (problem !== null) return problem;
   const added = machines.filter((name) => !layout.machines.includes(name));
-  const unlisted = added.find((name) => !groupView.all.some((other) => other.name !== name && other.list.names.includes(name)));
+  const unlisted = added.find(
+    (name) => !groupView.all.some((other) => other.name !== name && other.list.names.includes(name)),
+  );
   if (unlisted !== undefined) return `${unlisted} is not in the --members of the others`;
   const silent = machines.filter((name) => groupView.reportOf(name) === undefined);
-  const isRepeated = shardCount === shardCountOf(layout) && added.length === 0 && machines.length === layout.machines.length;
+  const isRepeated =
+    shardCount === shardCountOf(layout) && added.length === 0 && machines.length === layout.machines.length;
   if (isRepeated && silent.length > 0) return nextVersion(layout, { isChanging: true });
   // Only its own report has the zone of a machine.
   const needsZones = machines.length > SHARD_SIZE && groupView.all.some(({ zone }) => zone !== '');
@@ -62,7 +106,10 @@ export function decideFinish(layout: ShardedLayout): ShardedLayout | string {
   const draining = layout.shards.find(({ isDraining }) => isDraining);
   if (draining !== undefined) return `${shardName(draining)} has not been removed yet`;
   const memoryDivisor = memoryDivisorOf(layout.shards.map(({ target }) => target));
-  return nextVersion(layout, { shards: layout.shards.map((shard) => ({ ...shard, memoryDivisor })), isChanging: false });
+  return nextVersion(layout, {
+    shards: layout.shards.map((shard) => ({ ...shard, memoryDivisor })),
+    isChanging: false,
+  });
 }
 
 /** The shard's servers may be gone, so the masters of the other shards must account for all slots. */
@@ -75,7 +122,11 @@ export function isDrainedShard(groupView: GroupView, layout: ShardedLayout, shar
 }
 
 /** The step that the members take without an operator. @param drained the shards to remove */
-export function convergedLayout(groupView: GroupView, layout: ShardedLayout, drained: readonly NamedShard[]): ShardedLayout {
+export function convergedLayout(
+  groupView: GroupView,
+  layout: ShardedLayout,
+  drained: readonly NamedShard[],
+): ShardedLayout {
   const { list } = groupView;
   if (layout.machines.some((name) => !list.names.includes(name)) && groupView.agreementOn(list) !== null) {
     const next = decideChange(groupView, layout, { machines: list.names });
@@ -97,11 +148,19 @@ export function convergedLayout(groupView: GroupView, layout: ShardedLayout, dra
 }
 
 export function isInSync(groupView: GroupView, shard: ShardId, member: MemberName): boolean {
-  return groupView.reportOf(member)?.servers?.find((each) => isSameShard(each.shard, shard))?.server?.counts === true;
+  return (
+    groupView.reportOf(member)?.servers?.find((each) => isSameShard(each.shard, shard))?.server?.counts ===
+    true
+  );
 }
 
 /** @param receivers the machines that are copying a shard. Each copies one at a time. */
-function movedShard(groupView: GroupView, shard: NamedShard, { master, voters, isWritable }: ShardView, receivers: Set<MemberName>): NamedShard {
+function movedShard(
+  groupView: GroupView,
+  shard: NamedShard,
+  { master, voters, isWritable }: ShardView,
+  receivers: Set<MemberName>,
+): NamedShard {
   if (isPlaced(shard)) return shard;
   const { members, target, leaving } = shard;
   const hasVote = (name: MemberName): boolean => voters?.includes(serverName(name, shard.number)) === true;
@@ -113,7 +172,8 @@ function movedShard(groupView: GroupView, shard: NamedShard, { master, voters, i
 
   const broken = surplus.find((name) => !isSound(name));
   const isLost = (name: MemberName): boolean =>
-    groupView.reportOf(name) === undefined && (!groupView.list.names.includes(name) || (voters !== null && !hasVote(name)));
+    groupView.reportOf(name) === undefined &&
+    (!groupView.list.names.includes(name) || (voters !== null && !hasVote(name)));
   // The successor of a running move may be lost too, and then that move would never end.
   const replaced =
     surplus.find(isLost) ??
@@ -121,7 +181,8 @@ function movedShard(groupView: GroupView, shard: NamedShard, { master, voters, i
       ? (broken ?? surplus.find((name) => name !== master?.name) ?? surplus[0])
       : undefined);
   const successor = target.find(
-    (name) => !members.includes(name) && !receivers.has(name) && groupView.reportOf(name)?.phase === 'running',
+    (name) =>
+      !members.includes(name) && !receivers.has(name) && groupView.reportOf(name)?.phase === 'running',
   );
   if (replaced === undefined || successor === undefined) return shard;
   receivers.add(successor);
@@ -136,11 +197,23 @@ function movedShard(groupView: GroupView, shard: NamedShard, { master, voters, i
 export function layoutNotes({ list }: GroupView, layout: ShardedLayout): Note[] {
   const command = `vedette group rebalance ${list.names[0]}`;
   if (layout.isChanging)
-    return [{ kind: 'information', text: 'A resharding has not finished.', detail: 'If its command was interrupted, continue with:', command }];
+    return [
+      {
+        kind: 'information',
+        text: 'A resharding has not finished.',
+        detail: 'If its command was interrupted, continue with:',
+        command,
+      },
+    ];
   const notes: Note[] = [];
   const unused = list.names.filter((name) => !layout.machines.includes(name));
   if (unused.length > 0)
-    notes.push({ kind: 'information', text: `No shard is placed on ${unused.join(', ')}.`, detail: 'To use all members:', command });
+    notes.push({
+      kind: 'information',
+      text: `No shard is placed on ${unused.join(', ')}.`,
+      detail: 'To use all members:',
+      command,
+    });
   else if (decideFinish(layout) !== layout)
     notes.push({
       kind: 'waiting',

@@ -4,8 +4,10 @@
  * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
  * and the last kept one together. So with `--stop-wait` the members take turns themselves.
  */
+import { hostsOf, shardedLayoutOf } from '../model/layout.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
+import { reportForShard } from '../model/server-reports.js';
 import { HEARTBEAT_MS, REMOVED_STOP_DELAY_MS, ROLLOUT_GAP_MS, UNREADY_STOP_DELAY_MS } from '../times.js';
 import { isOwner } from './shard.js';
 
@@ -42,7 +44,11 @@ function inEachShard<Result>(
     );
 }
 
-function starterAmong(own: Report, others: readonly Report[], names: readonly MemberName[]): MemberName | null {
+function starterAmong(
+  own: Report,
+  others: readonly Report[],
+  names: readonly MemberName[],
+): MemberName | null {
   const majority = majorityOf(names.length);
   const staying = others.filter((other) => names.includes(other.name) && mayServeSoon(other));
   if (!own.isReady || staying.length < majority || staying.filter(isSound).length >= majority) return null;
@@ -57,7 +63,10 @@ function mayServeSoon({ phase, isLeaving, isReady, trouble }: Report): boolean {
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
   const delayMsOf = (each: StopTurn): number => (each.kind === 'wait' ? Infinity : each.afterMs);
-  const turn = inEachShard(own, others, turnAmongMates).reduce((a, b) => (delayMsOf(b) > delayMsOf(a) ? b : a), { kind: 'stop', afterMs: 0 });
+  const turn = inEachShard(own, others, turnAmongMates).reduce(
+    (a, b) => (delayMsOf(b) > delayMsOf(a) ? b : a),
+    { kind: 'stop', afterMs: 0 },
+  );
   const rival = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS ? rivalOf(own, others) : undefined;
   return rival === undefined
     ? turn

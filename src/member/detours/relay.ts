@@ -2,6 +2,7 @@
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
+import { ServerViews } from '../decisions/server-views.js';
 import { addressOf, dataMembers } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';

@@ -1,22 +1,21 @@
 /** The folder of a member: its own state in `member/`, and the files of its server. */
 import * as v from 'valibot';
 import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
-import { basename, dirname, join } from 'node:path';
-import { parseState } from '../../failover/durable/persistent-state.js';
+import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
-import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { GroupFile } from '../../replication/group/group-file.js';
-import { splitWords } from '../../base/resp/ascii.js';
+import { SHARD_DIRECTORY } from '../../instance/administration/member-directory.js';
 import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
 import { ServeError } from '../model/errors.js';
-import { memberName, type MemberName } from '../model/member-list.js';
+import { layoutVoteShape, shardIdFields, shardName, type LayoutVote, type ShardId } from '../model/layout.js';
+import { isSharded, memberName, type MemberName } from '../model/member-list.js';
 import { failsAsWhole } from './disk-check.js';
 import { groupShape, type Group } from '../model/report.js';
-import type { MemberSettings, PartKind } from '../model/settings.js';
+import type { MemberSettings } from '../model/settings.js';
 import { savedMaster } from './saved-configuration.js';
 import { RETRY_MS } from '../times.js';
+import { ServerFiles, textIn } from './server-files.js';
 
 const FORMAT = 1;
 const PRIVATE = 0o600;
@@ -69,8 +68,8 @@ const stateShape: Shape<MemberState> = v.object({
   names: v.optional(v.array(memberName)),
   machineAddresses: v.optional(v.array(v.string())),
   formerName: v.optional(memberName),
- shards: v.optional(v.array(v.object({ wasPlaced: v.boolean(), ...shardIdFields }))),
- layoutVote: v.optional(layoutVoteShape),
+  shards: v.optional(v.array(v.object({ wasPlaced: v.boolean(), ...shardIdFields }))),
+  layoutVote: v.optional(layoutVoteShape),
 });
 
 export class Folder extends ServerFiles {
@@ -161,7 +160,10 @@ export class Folder extends ServerFiles {
       .listDirectorySync(directory)
       .filter((name) => SHARD_DIRECTORY.test(name))
       .map((name) => join(directory, name))
-      .filter((path) => this.disk.statusSync(path)?.isDirectory === true && this.disk.listDirectorySync(path).length > 0);
+      .filter(
+        (path) =>
+          this.disk.statusSync(path)?.isDirectory === true && this.disk.listDirectorySync(path).length > 0,
+      );
   }
 
   private read(): MemberState | null {

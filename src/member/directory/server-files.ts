@@ -1,17 +1,28 @@
 /** The files of one server: in its member's directory, or in that of its shard. */
 import { basename, dirname, join } from 'node:path';
+import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { isSystemError } from '../../base/platform/system-errors.js';
+import { splitWords } from '../../base/resp/ascii.js';
+import { parseState } from '../../failover/durable/persistent-state.js';
+import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
+import { GroupFile } from '../../replication/group/group-file.js';
+import type { MemberSettings, PartKind } from '../model/settings.js';
 
 const PRIVATE = 0o600;
 const GROUP_FILE = 'durable-group.json';
 const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 export class ServerFiles {
-/** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
+  /** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
   private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
 
-  constructor(protected readonly disk: Disk, private readonly location: Pick<MemberSettings, 'directory' | 'config'>) {}
+  constructor(
+    protected readonly disk: Disk,
+    private readonly location: Pick<MemberSettings, 'directory' | 'config'>,
+  ) {}
 
-configPath(kind: PartKind): string {
+  configPath(kind: PartKind): string {
     return join(this.location.directory, 'member', `${kind}.conf`);
   }
 
@@ -113,8 +124,7 @@ configPath(kind: PartKind): string {
   protected textOf(path: string): string | null {
     return textIn(this.disk, path);
   }
-
-  }
+}
 
 /** Moves a file, or a directory with its contents. @throws the system's error */
 export function moveTree(disk: Disk, from: string, to: string): void {
@@ -154,4 +164,3 @@ function isSoundLine(words: readonly string[]): boolean {
   const key = words[0] === 'sentinel' ? `sentinel ${words[1]}` : words[0];
   return words.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(words.join(' ')));
 }
-

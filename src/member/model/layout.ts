@@ -79,7 +79,10 @@ export function isSameShard(a: ShardId, b: ShardId): boolean {
 }
 
 /** The members that run a server of the shard. */
-export function hostsOf({ members, leaving }: Pick<NamedShard, 'members' | 'leaving'>): readonly MemberName[] {
+export function hostsOf({
+  members,
+  leaving,
+}: Pick<NamedShard, 'members' | 'leaving'>): readonly MemberName[] {
   return leaving === undefined ? members : [...members, leaving];
 }
 

@@ -7,7 +7,14 @@ import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
-import { layoutShape, layoutVoteShape, shardIdFields, type Layout, type LayoutVote, type ShardId } from './layout.js';
+import {
+  layoutShape,
+  layoutVoteShape,
+  shardIdFields,
+  type Layout,
+  type LayoutVote,
+  type ShardId,
+} from './layout.js';
 import { memberName, type MemberList, type MemberName } from './member-list.js';
 import { noteShape, type Note } from './note-kinds.js';
 
@@ -243,7 +250,20 @@ export interface Report {
 /** The fields of a report that exist once for each server. */
 export type ServerReport = Pick<
   Report,
-  'server' | 'hasData' | 'isReady' | 'trouble' | 'hasFailingDisk' | 'isFsyncOverdue' | 'hasDamagedFiles' | 'typedNotes' | 'silenceLimitMs' | 'stall' | 'overload' | 'busyHeartbeat' | 'quarantine' | 'fitness'
+  | 'server'
+  | 'hasData'
+  | 'isReady'
+  | 'trouble'
+  | 'hasFailingDisk'
+  | 'isFsyncOverdue'
+  | 'hasDamagedFiles'
+  | 'typedNotes'
+  | 'silenceLimitMs'
+  | 'stall'
+  | 'overload'
+  | 'busyHeartbeat'
+  | 'quarantine'
+  | 'fitness'
 >;
 
 /** The names in it are those of servers (`serverName`). */
@@ -376,7 +396,7 @@ const serverFields = {
   overload: v.fallback(v.optional(overloadShape), undefined),
   busyHeartbeat: v.optional(count),
   quarantine: v.optional(v.array(quarantinedCallShape)),
-  };
+};
 
 export const reportShape: Shape<Report> = v.object({
   name: memberName,
@@ -418,7 +438,14 @@ export const reportShape: Shape<Report> = v.object({
   slowLogSerial: v.optional(count),
   ...serverFields,
   servers: v.optional(
-    v.array(v.object({ shard: v.object(shardIdFields), appliedLedger: v.nullable(hex), isInDoubt: v.boolean(), ...serverFields })),
+    v.array(
+      v.object({
+        shard: v.object(shardIdFields),
+        appliedLedger: v.nullable(hex),
+        isInDoubt: v.boolean(),
+        ...serverFields,
+      }),
+    ),
   ),
   layoutVote: v.optional(layoutVoteShape),
 });

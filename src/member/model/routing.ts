@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { count, hex } from '../../base/platform/json-shapes.js';
 import { memberName } from './member-list.js';
 import { stallShape, type Report } from './report.js';
+import { reportForShard } from './server-reports.js';
 
 const slowServerShape = v.object({
   name: memberName,
@@ -45,10 +46,11 @@ export function routingOf(
 
 export function slowServersIn(reports: readonly Report[]): Routing['slowServers'] {
   return reports
-    .flatMap((report) =>
-      report.servers?.flatMap(({ shard, server, stall, busyHeartbeat }) =>
-        server !== null && (stall ?? busyHeartbeat) !== undefined ? reportForShard(report, shard) : [],
-      ) ?? report,
+    .flatMap(
+      (report) =>
+        report.servers?.flatMap(({ shard, server, stall, busyHeartbeat }) =>
+          server !== null && (stall ?? busyHeartbeat) !== undefined ? reportForShard(report, shard) : [],
+        ) ?? report,
     )
     .map(({ name, stall, busyHeartbeat, list, server }) => ({
       name,

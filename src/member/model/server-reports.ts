@@ -29,7 +29,8 @@ export function reportForShard(report: Report, shard: ShardId): Report {
     busyHeartbeat: part?.busyHeartbeat,
     quarantine: part?.quarantine,
     fitness: part?.fitness,
-    access: access && part ? { ...access, appliedLedger: part.appliedLedger, isInDoubt: part.isInDoubt } : access,
+    access:
+      access && part ? { ...access, appliedLedger: part.appliedLedger, isInDoubt: part.isInDoubt } : access,
   };
 }
 
@@ -54,7 +55,12 @@ export class ServerProjection {
       const rename = (member: MemberName): MemberName => serverName(member, shard.number);
       const { members, target, leaving } = shard;
       for (const member of hostsOf(shard)) this.servers.set(rename(member), { member, shard });
-      return { ...shard, members: members.map(rename), target: target.map(rename), leaving: leaving && rename(leaving) };
+      return {
+        ...shard,
+        members: members.map(rename),
+        target: target.map(rename),
+        leaving: leaving && rename(leaving),
+      };
     });
     this.list = { names: shards.flatMap(({ members }) => members), witnesses: [], isCluster: true };
     this.group = { ...group, layout: { ...layout, shards } };
@@ -62,7 +68,10 @@ export class ServerProjection {
 
   /** Operators know the names of members, and not those of servers. */
   withMemberNames(text: string): string {
-    return text.replaceAll(/[\w.:%[\]-]+:\d+/g, (word) => this.servers.get(word as MemberName)?.member ?? word);
+    return text.replaceAll(
+      /[\w.:%[\]-]+:\d+/g,
+      (word) => this.servers.get(word as MemberName)?.member ?? word,
+    );
   }
 
   /** One for each server that the layout gives this member, also if that has not started. */

@@ -5,6 +5,7 @@ import type { LogFormat, Logger, LogLevel } from '../../base/log/logger.js';
 import type { Network, Platform } from '../../base/platform/platform.js';
 import type { TlsServerSettings } from '../../base/platform/tls.js';
 import type { ProxySettings } from '../../proxy/settings.js';
+import type { ShardId } from './layout.js';
 import type { MemberList, MemberName } from './member-list.js';
 import type { ProcessLimits } from './process-limits.js';
 
@@ -108,7 +109,12 @@ export interface Machine {
   readonly network: Network;
   logOf(part: 'member' | 'proxy', shardName?: string): Logger;
   /** Starts a process that ends with this one. `onExit` is called once, later, with a phrase such as `status 1`. */
-  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void, shard?: ShardId): RunningProcess;
+  startProcess(
+    kind: PartKind,
+    configPath: string,
+    onExit: (how: string) => void,
+    shard?: ShardId,
+  ): RunningProcess;
 }
 
 export type ProxyMachine = Pick<Machine, 'platform' | 'network' | 'logOf'>;

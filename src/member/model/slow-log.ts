@@ -59,7 +59,7 @@ export class GroupSlowLog {
     if (news === null) return;
     const { runId, resets } = news;
     const last = this.servers.get(server);
- const known = runId === last?.runId ? last : { resets: 0, lastId: -1 };
+    const known = runId === last?.runId ? last : { resets: 0, lastId: -1 };
     const entries = news.entries
       .filter(({ id }) => id > known.lastId)
       .map((entry) => ({ member: server, runId, ...entry }));

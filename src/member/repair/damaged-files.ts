@@ -8,8 +8,8 @@ import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js'
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
-import type { Folder } from '../directory/files.js';
 import { savedManifestFile } from '../directory/saved-configuration.js';
+import { moveTree, timestampOf, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
 
 /** A server that cannot write does not start either, but its files are sound. */
@@ -35,7 +35,7 @@ export class DamagedFiles {
     private readonly platform: Platform,
     private readonly settings: MemberSettings,
     private readonly files: ServerFiles,
- private readonly isFounding: () => boolean,
+    private readonly isFounding: () => boolean,
   ) {}
 
   /** The last term that the server has promised; null if its file is damaged. */

@@ -6,10 +6,12 @@ import type { GroupView } from '../decisions/group-view.js';
 import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
 import { DiskCheck } from '../directory/disk-check.js';
 import type { Folder } from '../directory/folder.js';
-import { addressOf } from '../model/member-list.js';
+import { addressOf, isSharded } from '../model/member-list.js';
 import type { Trouble } from '../model/report.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
+import { ServerViews } from '../decisions/server-views.js';
+import type { ServerFiles } from '../directory/server-files.js';
 import {
   DISK_SWITCHOVER_RETRY_MS,
   ELECTION_MS,
@@ -28,7 +30,7 @@ export interface RepairContext {
   readonly settings: MemberSettings;
   readonly folder: Folder;
   /** The folder itself, except for the server of a shard. */
- readonly serverFiles: ServerFiles;
+  readonly serverFiles: ServerFiles;
   readonly log: Logger;
   onChange(): void;
 }
@@ -51,14 +53,20 @@ export class Repair {
     const { machine, settings, folder } = context;
     this.hasOtherCopies = settings.list.names.length > 1;
     this.damagedSinceMs = this.nowMs;
-    this.files = new DamagedFiles(machine.platform, settings, context.serverFiles, () => folder.state.isFounding);
+    this.files = new DamagedFiles(
+      machine.platform,
+      settings,
+      context.serverFiles,
+      () => folder.state.isFounding,
+    );
     this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
     const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
-    if (problem !== null && context.serverFiles === folder) this.damage = {
+    if (problem !== null && context.serverFiles === folder)
+      this.damage = {
         problem,
         paths: [
           ...folder.shardDirectories,
-...voterPaths,
+          ...voterPaths,
           nodesPath,
           folder.configPath('server'),
           folder.configPath('sentinel'),
@@ -163,8 +171,8 @@ export class Repair {
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
     // A member's corrupt state costs the data of all its shards.
- const views = new ServerViews(groupView).own;
- this.hasOtherCopies = views.some((view) => otherCopies(view).length > 0);
+    const views = new ServerViews(groupView).own;
+    this.hasOtherCopies = views.some((view) => otherCopies(view).length > 0);
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
     const copy = {
       promisedTerm: isSharded(settings.list) ? null : files.promisedTerm,
@@ -208,7 +216,7 @@ export class Repair {
 
   private lastResort({ paths, repair }: Damage): string {
     const { settings, folder, serverFiles } = this.context;
- const giveUp = this.hasOtherCopies
+    const giveUp = this.hasOtherCopies
       ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
       : 'Or empty the folder, and restore a backup.';
     if (paths.includes(folder.statePath) && !settings.list.isCluster)

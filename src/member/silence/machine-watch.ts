@@ -10,7 +10,7 @@ import { Alarm } from '../../base/platform/alarm.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Machine } from '../model/settings.js';
 import type { HeartbeatListener } from '../peers/machine-heartbeat.js';
-import type { Peers } from '../peers/peers.js';
+import type { PeerMachines } from '../peers/peers.js';
 import { MACHINE_HEARTBEAT_MS } from '../times.js';
 import type { SilenceLimit } from './silence-limit.js';
 

@@ -1,19 +1,24 @@
 /** Logs the changes of the master of one server's group or shard, and warns of an outage. */
+import type { PartContext } from '../components/server-process.js';
+import type { GroupView } from '../decisions/group-view.js';
+import type { MemberName } from '../model/member-list.js';
 import { reasonIn } from '../model/note-kinds.js';
+import { memberOfServer } from '../model/server-reports.js';
+import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS } from '../times.js';
 
 export class MasterLog {
-private master: MemberName | null = null;
+  private master: MemberName | null = null;
   private outageSinceMs: number | null = null;
   private hasWarnedOfOutage = false;
-  
-constructor(private readonly context: PartContext) {}
 
-reconcile(groupView: GroupView): void {
+  constructor(private readonly context: PartContext) {}
+
+  reconcile(groupView: GroupView): void {
     const { own, shard, list } = groupView;
     if (shard.members.length === 0) return;
     const { settings, folder, schedule, log } = this.context;
- const memberOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
- const subject = settings.shardName ?? (list.isCluster ? 'this shard' : 'the group');
+    const memberOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
+    const subject = settings.shardName ?? (list.isCluster ? 'this shard' : 'the group');
     const nowMs = schedule.monotonicMs();
     const master = shard.isWritable && shard.leader !== null ? memberOf(shard.leader.name) : null;
     if (master !== null) {

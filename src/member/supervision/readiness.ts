@@ -1,5 +1,4 @@
 /** Whether one server and its parts are ready. It becomes ready only when all is well, and stays ready through a failover. */
-import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { Condition } from '../controllers/controller.js';
 import { ConditionTimer } from '../model/condition-timer.js';

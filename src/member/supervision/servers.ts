@@ -1,4 +1,19 @@
 /** The servers of a member, and the proxy in front of them. A subclass decides which servers there are. */
+import type { Proxy } from '../../proxy/proxy.js';
+import { formatAddress } from '../../client/address.js';
+import { membersIn } from '../access/secret-controller.js';
+import { startGroupProxy, tellSlowServers } from '../components/proxy.js';
+import type { LayoutController } from '../controllers/layout-controller.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { ServerViews } from '../decisions/server-views.js';
+import type { Keyring } from '../model/keyring.js';
+import { addressOf, proxyPortOf } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Group, Report, ServerReport } from '../model/report.js';
+import { slowServersIn } from '../model/routing.js';
+import type { Schedule } from '../model/schedule.js';
+import { projectionIn } from '../model/server-reports.js';
+import type { Repair } from '../repair/repair.js';
 import type { Supervisor, SupervisorContext } from './supervisor.js';
 
 export interface ServersContext extends Omit<SupervisorContext, 'proxy' | 'usedCores'> {
@@ -45,7 +60,13 @@ export abstract class Servers {
     if (settings.list.witnesses.includes(settings.self)) return;
     // With `--cluster` most clients use the nodes, so a port that is taken does not stop the member.
     const warn = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
-    this.proxy = startGroupProxy(machine, settings, group, users, proxyPortOf(settings.list) === 'proxy' ? warn : onFailure);
+    this.proxy = startGroupProxy(
+      machine,
+      settings,
+      group,
+      users,
+      proxyPortOf(settings.list) === 'proxy' ? warn : onFailure,
+    );
     this.proxy.onRouteChange = onChange;
   }
 
@@ -79,8 +100,10 @@ export abstract class Servers {
   reconcile(groupView: GroupView): readonly Note[] {
     const views = new ServerViews(groupView);
     const { isReady, notes } = this.supervise(views);
-    if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false)) this.noteLogins(views.whole);
-    if (isReady !== this.isReady) this.context.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
+    if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false))
+      this.noteLogins(views.whole);
+    if (isReady !== this.isReady)
+      this.context.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;
     return notes;
   }
@@ -125,7 +148,12 @@ export abstract class Servers {
     const former = this.appliedKeyring;
     const { keyring } = this.context.folder;
     this.appliedKeyring = keyring;
-    if (former === null || keyring.step !== 'settled' || (former.step === 'settled' && former.secret === keyring.secret)) return;
+    if (
+      former === null ||
+      keyring.step !== 'settled' ||
+      (former.step === 'settled' && former.secret === keyring.secret)
+    )
+      return;
     const kind = groupView.list.isCluster ? 'clients' : 'server';
     const addresses = membersIn(groupView).map((name) => formatAddress(addressOf(name, kind)));
     for (const { access } of this.supervisors) access.keepOnlyReplicas(addresses);

@@ -1,5 +1,21 @@
 /** The server of one shard on this machine: a supervisor with the shard's name, ports, directory and memory limit. */
 import { join } from 'node:path';
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
+import type { ServerProcess } from '../components/server-process.js';
+import { ClusterController, type NodePlacement } from '../controllers/cluster-controller.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { switchoverReason, type SwitchoverReason } from '../decisions/master-spread.js';
+import { isOwner } from '../decisions/shard.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { isSameShard, shardName, type NamedShard, type ShardId } from '../model/layout.js';
+import { serverName, type MemberList, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { noteOf, type Report, type ShardServerReport, type Trouble } from '../model/report.js';
+import { memberOfServer, projectionIn } from '../model/server-reports.js';
+import { Repair } from '../repair/repair.js';
+import { ELECTION_MS, FAILBACK_DELAY_MS, FAILOVER_MARGIN_MS, RETRY_MS } from '../times.js';
+import { Supervisor, type SupervisorContext } from './supervisor.js';
 
 export class ShardServer implements NodePlacement {
   readonly supervisor: Supervisor;
@@ -24,7 +40,13 @@ export class ShardServer implements NodePlacement {
     const machineOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
     const context: SupervisorContext = {
       ...member,
-      settings: { ...settings, list, self: serverName(settings.self, shard.number), shardName: name, directory: folder.directoryOf(shard) },
+      settings: {
+        ...settings,
+        list,
+        self: serverName(settings.self, shard.number),
+        shardName: name,
+        directory: folder.directoryOf(shard),
+      },
       serverFiles: folder.filesOf(shard),
       log: machine.logOf('member', name),
       machine: {
@@ -40,7 +62,11 @@ export class ShardServer implements NodePlacement {
       },
       // The member goes on for its other shards, and keeps restarting this server.
       onFailure: ({ message }) => {
-        this.failure = { title: 'A server keeps exiting', text: `At ${settings.self} ${message}`, command: null };
+        this.failure = {
+          title: 'A server keeps exiting',
+          text: `At ${settings.self} ${message}`,
+          command: null,
+        };
       },
     };
     this.supervisor = new Supervisor(context, new Repair(context));
@@ -48,7 +74,10 @@ export class ShardServer implements NodePlacement {
   }
 
   get wasPlaced(): boolean {
-    return this.member.folder.state.shards?.some((each) => isSameShard(each, this.shard) && each.wasPlaced) === true;
+    return (
+      this.member.folder.state.shards?.some((each) => isSameShard(each, this.shard) && each.wasPlaced) ===
+      true
+    );
   }
 
   /** The server waits for its first copy of the shard, or is receiving a full one. */
@@ -66,7 +95,9 @@ export class ShardServer implements NodePlacement {
 
   notePlaced(): void {
     const { folder } = this.member;
-    const shards = folder.state.shards?.map((each) => (isSameShard(each, this.shard) ? { ...each, wasPlaced: true } : each));
+    const shards = folder.state.shards?.map((each) =>
+      isSameShard(each, this.shard) ? { ...each, wasPlaced: true } : each,
+    );
     folder.save({ shards, isFounding: false }, () => undefined);
   }
 
@@ -104,7 +135,11 @@ export class ShardServer implements NodePlacement {
     supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', hasRewriteTurn ? 'allow' : 'defer']);
     supervisor.reconcile(groupView);
     if (supervisor.readiness.isReady) this.failure = undefined;
-    this.notes = supervisor.condition?.notes.map((note) => ({ ...note, command: note.command && this.withMemberNames(note.command) })) ?? [];
+    this.notes =
+      supervisor.condition?.notes.map((note) => ({
+        ...note,
+        command: note.command && this.withMemberNames(note.command),
+      })) ?? [];
     const isLoading = supervisor.server?.isRunning === true && supervisor.server.view === null;
     const isDown = !groupView.shard.isWritable && !isLoading;
     this.isShardDown = this.conditions.hasHeld('down', isDown, settings.downAfterMs + FAILOVER_MARGIN_MS);
@@ -112,14 +147,21 @@ export class ShardServer implements NodePlacement {
 
   describe(isRunning: boolean): ShardServerReport {
     const { supervisor, shard, notes } = this;
-    return { shard, typedNotes: notes, ...supervisor.access.report, ...supervisor.describe(isRunning), trouble: this.trouble };
+    return {
+      shard,
+      typedNotes: notes,
+      ...supervisor.access.report,
+      ...supervisor.describe(isRunning),
+      trouble: this.trouble,
+    };
   }
 
   /** The notes as the member's log and report have them. A weakness or a bad link is the machine's, and appears once. */
   get memberNotes(): Note[] {
     const { trouble } = this;
     const name = shardName(this.shard);
-    const memberOf = (server: MemberName): MemberName => memberOfServer(this.member.folder.state.group, server);
+    const memberOf = (server: MemberName): MemberName =>
+      memberOfServer(this.member.folder.state.group, server);
     return [...(trouble === undefined ? [] : [noteOf(trouble)]), ...this.notes].map(({ loss, ...note }) => {
       const isOfMachine = note.kind === 'weakness' || note.kind === 'fault';
       return {

@@ -1,5 +1,29 @@
 /** The servers of a member with `--shards`. It starts and removes them as the committed layout says. */
-import { Servers } from './servers.js';
+import { isSystemError } from '../../base/platform/system-errors.js';
+import { invariant } from '../../failover/durable/invariant.js';
+import { clusterSeeds } from '../components/proxy.js';
+import { LayoutController } from '../controllers/layout-controller.js';
+import type { ServerViews } from '../decisions/server-views.js';
+import { layoutNotes, shardCountOf } from '../decisions/sharded-layout.js';
+import { moveTree, timestampOf } from '../directory/server-files.js';
+import {
+  hostsOf,
+  isSameShard,
+  shardedLayoutOf,
+  shardName,
+  type NamedShard,
+  type ShardedLayout,
+  type ShardId,
+} from '../model/layout.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Group } from '../model/report.js';
+import { projectionIn } from '../model/server-reports.js';
+import { HEAVY_WORK_TURN_MS } from '../times.js';
+import { Servers, type ServersContext, type ServersReport } from './servers.js';
+import { ShardServer } from './shard-server.js';
+import type { Supervisor } from './supervisor.js';
+import { Turn } from './turn.js';
 
 export class ShardServers extends Servers {
   readonly single = null;
@@ -40,7 +64,9 @@ export class ShardServers extends Servers {
     const { settings, log } = this.context;
     const layout = shardedLayoutOf(group);
     if (layout !== null && shardCountOf(layout) !== settings.list.shardCount)
-      log.notice(`The number of shards is ${shardCountOf(layout)}. --shards applies only to a new group; \`vedette group reshard\` changes it.`);
+      log.notice(
+        `The number of shards is ${shardCountOf(layout)}. --shards applies only to a new group; \`vedette group reshard\` changes it.`,
+      );
     super.begin(group);
   }
 
@@ -53,7 +79,8 @@ export class ShardServers extends Servers {
     const { repair, schedule } = this.context;
     const layout = shardedLayoutOf(member.group);
     invariant(layout !== null, 'a member with --shards has a sharded layout');
-    if (layout.version !== this.seededVersion) this.proxy?.useCluster(clusterSeeds(member.list, member.group));
+    if (layout.version !== this.seededVersion)
+      this.proxy?.useCluster(clusterSeeds(member.list, member.group));
     this.seededVersion = layout.version;
     repair.check.reconcile(false);
     this.layouts.reconcile(member, layout);
@@ -62,15 +89,27 @@ export class ShardServers extends Servers {
 
     const { placed, copyTurn, rewriteTurn } = this;
     const servers = placed.map(({ server }) => server);
-    copyTurn.update(servers.filter(({ needsCopyTurn }) => needsCopyTurn), schedule.monotonicMs());
-    rewriteTurn.update(servers.filter(({ needsRewriteTurn }) => needsRewriteTurn), schedule.monotonicMs());
+    copyTurn.update(
+      servers.filter(({ needsCopyTurn }) => needsCopyTurn),
+      schedule.monotonicMs(),
+    );
+    rewriteTurn.update(
+      servers.filter(({ needsRewriteTurn }) => needsRewriteTurn),
+      schedule.monotonicMs(),
+    );
     const notes = placed.flatMap(({ server, shard }) => {
       const view = views.of(server.supervisor.name);
       invariant(view !== undefined, 'each server of the layout has a view');
       server.hasCopyTurn = copyTurn.holder === server;
-      return [...this.noteFailure(() => server.supervise(view, shard, rewriteTurn.holder === server)), ...server.memberNotes];
+      return [
+        ...this.noteFailure(() => server.supervise(view, shard, rewriteTurn.holder === server)),
+        ...server.memberNotes,
+      ];
     });
-    return { isReady: this.judgeReadiness(views, servers), notes: [...problems, ...notes, ...layoutNotes(member, layout)] };
+    return {
+      isReady: this.judgeReadiness(views, servers),
+      notes: [...problems, ...notes, ...layoutNotes(member, layout)],
+    };
   }
 
   /** The servers that the stored layout has on this machine. */
@@ -78,7 +117,8 @@ export class ShardServers extends Servers {
     const { folder, settings } = this.context;
     return (shardedLayoutOf(folder.state.group)?.shards ?? []).flatMap((shard) => {
       const server = this.servers.get(shard.number);
-      const isCurrent = server !== undefined && isSameShard(server.shard, shard) && !this.removals.has(server);
+      const isCurrent =
+        server !== undefined && isSameShard(server.shard, shard) && !this.removals.has(server);
       return isCurrent && hostsOf(shard).includes(settings.self) ? { server, shard } : [];
     });
   }
@@ -90,16 +130,23 @@ export class ShardServers extends Servers {
   private judgeReadiness({ member, own }: ServerViews, servers: readonly ShardServer[]): boolean {
     if (this.proxy === null || this.proxy.isRefusing || this.context.repair.hasFailingDisk) return false;
     const isServerReady = ({ supervisor }: ShardServer): boolean => supervisor.readiness.isReady;
-    const serves = servers.some(isServerReady) || (member.hasMajority && member.shards.some(({ isWritable }) => isWritable));
+    const serves =
+      servers.some(isServerReady) ||
+      (member.hasMajority && member.shards.some(({ isWritable }) => isWritable));
     if (this.isReady || !serves) return serves;
-    return this.proxy.isReady && servers.length === own.length && servers.every((server) => isServerReady(server) || server.isShardDown);
+    return (
+      this.proxy.isReady &&
+      servers.length === own.length &&
+      servers.every((server) => isServerReady(server) || server.isShardDown)
+    );
   }
 
   private openServers(): void {
     const { group, shards = [] } = this.context.folder.state;
     const list = projectionIn(group)?.list;
     for (const { number, since } of shards)
-      if (list !== undefined && !this.servers.has(number)) this.servers.set(number, new ShardServer(this.shared, { number, since }, list));
+      if (list !== undefined && !this.servers.has(number))
+        this.servers.set(number, new ShardServer(this.shared, { number, since }, list));
   }
 
   /** The state names a shard from before its directory is created until that is gone. @throws the system's error */
@@ -111,22 +158,28 @@ export class ShardServers extends Servers {
     for (const server of this.servers.values()) {
       // A renamed member keeps its data until the layout has replaced its former name.
       const isAwaited = server.supervisor.controller === null && isHostedBy(formerName, server.shard);
-      if (!isHostedBy(settings.self, server.shard) && !isAwaited && !this.removals.has(server)) this.remove(server);
+      if (!isHostedBy(settings.self, server.shard) && !isAwaited && !this.removals.has(server))
+        this.remove(server);
     }
     const ended = [...this.removals].filter(([, state]) => state !== 'stopping');
-    const added = layout.shards.filter((shard) => hostsOf(shard).includes(settings.self) && !this.servers.has(shard.number));
+    const added = layout.shards.filter(
+      (shard) => hostsOf(shard).includes(settings.self) && !this.servers.has(shard.number),
+    );
     if (folder.pending !== null || ended.length + added.length === 0) return;
     for (const [{ shard }, state] of ended)
       if (state === 'kept') this.setAside(shard, 'still had slots');
       else this.context.machine.platform.disk.removeTreeSync(folder.directoryOf(shard));
     for (const shard of added) this.setAside(shard, 'is not from this group');
     const kept = shards.filter((each) => !ended.some(([{ shard }]) => isSameShard(shard, each)));
-    folder.save({ shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] }, () => {
-      for (const [server] of ended) {
-        this.removals.delete(server);
-        this.servers.delete(server.shard.number);
-      }
-    });
+    folder.save(
+      { shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] },
+      () => {
+        for (const [server] of ended) {
+          this.removals.delete(server);
+          this.servers.delete(server.shard.number);
+        }
+      },
+    );
   }
 
   private remove(server: ShardServer): void {
@@ -141,7 +194,9 @@ export class ShardServers extends Servers {
       this.removals.set(server, hasSlots ? 'kept' : 'deleted');
       onChange();
     };
-    log.notice(`Removing the server and the files of ${shardName(shard)}, because the layout no longer places it here.`);
+    log.notice(
+      `Removing the server and the files of ${shardName(shard)}, because the layout no longer places it here.`,
+    );
     this.removals.set(server, 'stopping');
     supervisor.close();
     supervisor.stop(deleteNext);
@@ -165,7 +220,12 @@ export class ShardServers extends Servers {
       return [];
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      return [{ kind: 'problem', text: `${this.context.settings.self} cannot use the directory of a shard: ${error.message}.` }];
+      return [
+        {
+          kind: 'problem',
+          text: `${this.context.settings.self} cannot use the directory of a shard: ${error.message}.`,
+        },
+      ];
     }
   }
 }

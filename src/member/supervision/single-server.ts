@@ -1,5 +1,12 @@
 /** The one server of a group's member or of a `--cluster` member. It has the member's name and directory. */
-import { Servers } from './servers.js';
+import { ClusterController } from '../controllers/cluster-controller.js';
+import { GroupController } from '../controllers/group-controller.js';
+import { ListedPlacement } from '../controllers/listed-placement.js';
+import type { ServerViews } from '../decisions/server-views.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Group } from '../model/report.js';
+import { Servers, type ServersReport } from './servers.js';
+import { Supervisor } from './supervisor.js';
 
 export class SingleServer extends Servers {
   readonly single = new Supervisor(this.shared, this.context.repair);

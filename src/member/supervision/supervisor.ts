@@ -1,8 +1,28 @@
 /** All that a member has once for each server: its controller, its watches, its repair, its fitness and its access gate. */
+import type { Administrator } from '../access/administrator.js';
+import type { Passwords } from '../access/passwords.js';
+import type { ServerAccess } from '../access/server-access.js';
+import type { ServerProcess } from '../components/server-process.js';
+import { ServerWatch } from '../components/server-watch.js';
+import { queueOverloadIn } from '../components/views.js';
+import type { Condition, Controller, ControllerContext } from '../controllers/controller.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { shardOf } from '../decisions/layout.js';
+import { FitnessController } from '../fitness/fitness-controller.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Report, ServerReport } from '../model/report.js';
+import type { PeerMachines } from '../peers/peers.js';
+import type { Repair } from '../repair/repair.js';
+import { BusyRelay } from '../silence/busy-relay.js';
+import { MasterWatch } from '../silence/master-watch.js';
+import { MasterLog } from './master-log.js';
 import { Readiness } from './readiness.js';
 
 /** What a member shares with its supervisors. For a shard, the settings, the files and the log are those of its server. */
-export interface SupervisorContext extends Omit<ControllerContext, 'serverWatch' | 'mayStart' | 'configurationFacts'> {
+export interface SupervisorContext extends Omit<
+  ControllerContext,
+  'serverWatch' | 'mayStart' | 'configurationFacts'
+> {
   readonly peers: PeerMachines;
   readonly administrator: Administrator;
   readonly passwords: Passwords;
@@ -119,11 +139,16 @@ export class Supervisor {
     if (controller === null) return;
     const condition = controller.reconcile(groupView);
     repair.reconcile(groupView, controller.server, controller.hasAllParts);
-    const notes = [...condition.notes, ...fitness.reconcile(groupView, controller.server), ...fitness.clock.notes];
+    const notes = [
+      ...condition.notes,
+      ...fitness.reconcile(groupView, controller.server),
+      ...fitness.clock.notes,
+    ];
     this.condition = { ...condition, notes };
     this.masterLog.reconcile(groupView);
     this.readiness.judge(groupView, condition, {
-      hasAllParts: controller.hasAllParts && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
+      hasAllParts:
+        controller.hasAllParts && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
       isGateClosed: this.access.isGateClosed,
     });
   }

@@ -2,12 +2,25 @@
 import { expect, test } from 'vitest';
 import { MEMBERS_PATH, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
+import {
+  callShard,
+  changeLayout,
+  layoutAt,
+  moveSlots,
+  TWO_SHARDS,
+  untilConverged,
+  whileWriting,
+} from '../../support/sharded-group.js';
 
 const { members } = TWO_SHARDS;
 const WITH_FILE = { ...TWO_SHARDS, hasMembersFile: true };
 
 function directoriesAt(world: ServedWorld, host: string): string[] {
-  return world.virtualWorld.host(host).disk.list('/data').filter((name) => name.startsWith('shard-')).sort();
+  return world.virtualWorld
+    .host(host)
+    .disk.list('/data')
+    .filter((name) => name.startsWith('shard-'))
+    .sort();
 }
 
 function useList(world: ServedWorld, hosts: readonly string[]): void {
@@ -22,7 +35,9 @@ test('shards are added and removed under writes, and no memory limit shrinks bef
   const world = formed(TWO_SHARDS);
   const divisors = (): number[] => {
     world.advance(500);
-    return layoutAt(world, 'a').shards.map(({ number }) => world.serverOf('c', number)!.server.config.values['maxmemory-divisor']);
+    return layoutAt(world, 'a').shards.map(
+      ({ number }) => world.serverOf('c', number)!.server.config.values['maxmemory-divisor'],
+    );
   };
   whileWriting(world, 'b', () => {
     expect(changeLayout(world, 'c', 3)).toBeNull();

@@ -2,29 +2,45 @@
 import { expect, test } from 'vitest';
 import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
-import { call, connect, formed, LIMIT_MS, restart, untilReady } from '../../support/served-calls.js';
+import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
+import { call, formed, LIMIT_MS, restart } from '../../support/served-calls.js';
+import {
+  callShard,
+  FOUR_SHARDS,
+  layoutAt,
+  QUARTER_KEYS,
+  TWO_SHARDS,
+  untilConverged,
+  whileWriting,
+} from '../../support/sharded-group.js';
 
 const { members } = FOUR_SHARDS;
 const SHARDS = [1, 2, 3, 4];
 
 function masterCounts(world: ServedWorld): number[] {
-  return members.map((host) => SHARDS.filter((shard) => world.mastersOf(shard).includes(host)).length).sort((a, b) => a - b);
+  return members
+    .map((host) => SHARDS.filter((shard) => world.mastersOf(shard).includes(host)).length)
+    .sort((a, b) => a - b);
 }
 
-test.each([1, 2, 4])('three members form %i shards, and serve all keys at the port for clients', (shardCount) => {
-  const world = formed({ ...FOUR_SHARDS, shardCount });
-  expect(QUARTER_KEYS.map((key) => call(world, 'a', 'SET', key, key))).toEqual(['OK', 'OK', 'OK', 'OK']);
-  expect(call(world, 'c', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);
-  for (const shard of SHARDS.slice(0, shardCount))
-    expect(callShard(world, world.mastersOf(shard)[0], shard, 'DBSIZE')).toBe(4 / shardCount);
-  expect(members.flatMap((host) => world.notesOf(host))).toEqual([]);
-});
+test.each([1, 2, 4])(
+  'three members form %i shards, and serve all keys at the port for clients',
+  (shardCount) => {
+    const world = formed({ ...FOUR_SHARDS, shardCount });
+    expect(QUARTER_KEYS.map((key) => call(world, 'a', 'SET', key, key))).toEqual(['OK', 'OK', 'OK', 'OK']);
+    expect(call(world, 'c', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);
+    for (const shard of SHARDS.slice(0, shardCount))
+      expect(callShard(world, world.mastersOf(shard)[0], shard, 'DBSIZE')).toBe(4 / shardCount);
+    expect(members.flatMap((host) => world.notesOf(host))).toEqual([]);
+  },
+);
 
 test('the machine with all masters may lose power, and the masters are spread again after its return', () => {
   const world = formed(FOUR_SHARDS);
   expect(masterCounts(world)).toEqual([1, 1, 2]);
   world.advance(2000);
-  for (const shard of SHARDS) if (world.mastersOf(shard)[0] !== 'a') callShard(world, 'a', shard, 'CLUSTER', 'FAILOVER');
+  for (const shard of SHARDS)
+    if (world.mastersOf(shard)[0] !== 'a') callShard(world, 'a', shard, 'CLUSTER', 'FAILOVER');
   world.advance(2000);
   expect(masterCounts(world)).toEqual([0, 0, 4]);
   for (const { longestPauseMs } of whileWriting(world, 'b', () => world.losePower('a')))
@@ -54,7 +70,8 @@ test('a directory keeps its kind of group', () => {
 test('a shard whose servers keep exiting stops neither its members, nor other shards, nor changes of users', () => {
   const world = formed(TWO_SHARDS);
   world.onSpawn = (_, { name, host }) => {
-    if (name.endsWith('shard-1')) world.virtualWorld.scheduleAt(world.nowMs + 10, null, () => world.killPart(host.name, 'server', 1));
+    if (name.endsWith('shard-1'))
+      world.virtualWorld.scheduleAt(world.nowMs + 10, null, () => world.killPart(host.name, 'server', 1));
   };
   for (const host of members) world.killPart(host, 'server', 1);
   world.advance(10_000);
@@ -75,7 +92,10 @@ test('concurrent changes of one user at several servers all stay, also while a m
   const addresses = ['b', 'c'].flatMap((host) => [16379, 16399].map((port) => ({ host, port })));
   const replies: unknown[] = [];
   for (const [index, address] of addresses.entries())
-    new ClientConnection(process, { address, password: PASSWORD }).ask(['ACL', 'SETUSER', 'app', `~key${index}`], (error, reply) => replies.push(error ?? reply));
+    new ClientConnection(process, { address, password: PASSWORD }).ask(
+      ['ACL', 'SETUSER', 'app', `~key${index}`],
+      (error, reply) => replies.push(error ?? reply),
+    );
   world.until(() => replies.length === 4, LIMIT_MS);
   expect(replies).toEqual(['OK', 'OK', 'OK', 'OK']);
   expect(String(callShard(world, 'c', 2, 'ACL', 'GETUSER', 'app')).match(/~key\d/g)).toHaveLength(4);
@@ -131,16 +151,19 @@ test('a member with a new disk copies its shards one after the other, and its fo
   expect(callShard(world, 'c', 3, 'CLUSTER', 'INFO')).toContain('cluster_known_nodes:12\r');
 });
 
-test.each(['shard-2/nodes.conf', 'member/member.json'])('a member repairs a corrupt %s from the others', (file) => {
-  const world = formed(TWO_SHARDS);
-  whileWriting(world, 'c', () => {
-    world.kill('a');
-    world.virtualWorld.host('a').disk.put(`/data/${file}`, 'corrupt');
-    world.start('a');
-    untilConverged(world, members);
-  });
-  expect(callShard(world, 'a', 2, 'DBSIZE')).toBe(2);
-});
+test.each(['shard-2/nodes.conf', 'member/member.json'])(
+  'a member repairs a corrupt %s from the others',
+  (file) => {
+    const world = formed(TWO_SHARDS);
+    whileWriting(world, 'c', () => {
+      world.kill('a');
+      world.virtualWorld.host('a').disk.put(`/data/${file}`, 'corrupt');
+      world.start('a');
+      untilConverged(world, members);
+    });
+    expect(callShard(world, 'a', 2, 'DBSIZE')).toBe(2);
+  },
+);
 
 test('after the loss of two disks each shard waits for accept-loss', () => {
   const world = formed(TWO_SHARDS);
@@ -152,10 +175,14 @@ test('after the loss of two disks each shard waits for accept-loss', () => {
     world.loseDisk(host);
     world.start(host);
   }
-  const advice = (): string[] => world.notesOf(kept).filter((note) => note.endsWith(`accept-loss ${kept}:6379`));
+  const advice = (): string[] =>
+    world.notesOf(kept).filter((note) => note.endsWith(`accept-loss ${kept}:6379`));
   world.until(() => advice().length === 2, LIMIT_MS);
   expect(advice().map((note) => note.split(':')[0])).toEqual(['shard-1', 'shard-2']);
-  expect([16379, 16399].map((port) => world.order(kept, 'accept-loss', `${kept}:${port}`))).toEqual([null, null]);
+  expect([16379, 16399].map((port) => world.order(kept, 'accept-loss', `${kept}:${port}`))).toEqual([
+    null,
+    null,
+  ]);
   untilConverged(world, members);
   expect(call(world, 'a', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);
 });
@@ -176,7 +203,9 @@ test('a sidecar proxy finds out that its group is sharded, and answers the comma
   const world = new ServedWorld();
   world.startFront('app', { members });
   world.advance(100);
-  const client = new ClientConnection(world.virtualWorld.createProcess('early'), { address: { host: 'app', port: 6379 } });
+  const client = new ClientConnection(world.virtualWorld.createProcess('early'), {
+    address: { host: 'app', port: 6379 },
+  });
   const replies: unknown[] = [];
   for (const command of [['AUTH', PASSWORD], ...QUARTER_KEYS.map((key) => ['INCR', key])])
     client.ask(command, (error, reply) => replies.push(error ?? reply), LIMIT_MS);

@@ -9,7 +9,8 @@ import { watchMembersFile } from '../../../member/addresses/members-file.js';
 import { Front } from '../../../member/front.js';
 import { Member } from '../../../member/member.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { addressOf, checkedList, parseMemberName } from '../../../member/model/member-list.js';
+import { shardName } from '../../../member/model/layout.js';
+import { addressOf, checkedList, parseMemberName, shardPorts } from '../../../member/model/member-list.js';
 import type {
   AccessSettings,
   FrontSettings,
@@ -40,8 +41,8 @@ export interface ServedOptions {
   readonly members: readonly string[];
   readonly witnesses?: readonly string[];
   readonly isCluster?: boolean;
- /** `--shards` */
- readonly shardCount?: number;
+  /** `--shards` */
+  readonly shardCount?: number;
   /** The member follows the file {@link MEMBERS_PATH}, which has `members` at its start. */
   readonly hasMembersFile?: boolean;
   /** The machine's name in the list, if it is not its host name. */
@@ -165,16 +166,16 @@ export class ServedWorld {
   }
 
   /** The running server of a machine. @param shard its number, with `--shards` */
- serverOf(host: string, shard?: number): DataService | null {
- return this.latestParts.get(processName(host, 'server', shard))?.dataService ?? null;
+  serverOf(host: string, shard?: number): DataService | null {
+    return this.latestParts.get(processName(host, 'server', shard))?.dataService ?? null;
   }
 
   /** The machines whose servers are masters that may write. */
   get masters(): string[] {
- return this.mastersOf();
-}
+    return this.mastersOf();
+  }
 
-mastersOf(shard?: number): string[] {
+  mastersOf(shard?: number): string[] {
     return [...this.machines.keys()].filter(
       (host) => this.serverOf(host, shard)?.replication.group.isLeading === true,
     );
@@ -195,11 +196,11 @@ mastersOf(shard?: number): string[] {
   }
 
   killPart(host: string, kind: PartKind, shard?: number): void {
- const name = processName(host, kind, shard);
+    const name = processName(host, kind, shard);
     const process = this.virtualWorld.process(name);
     if (process?.isAlive !== true) return;
     const part = this.latestParts.get(name);
- if (part?.isRunning === true) for (const listener of this.parts.onKill) listener(part, 'kill');
+    if (part?.isRunning === true) for (const listener of this.parts.onKill) listener(part, 'kill');
     process.kill();
     this.exitListeners.get(name)?.('SIGKILL');
   }
@@ -278,12 +279,9 @@ mastersOf(shard?: number): string[] {
     return true;
   }
 
-  private announceEnd(
-    host: string,
-    how: 'kill' | 'power-loss' | 'replacement',
-  ): void {
+  private announceEnd(host: string, how: 'kill' | 'power-loss' | 'replacement'): void {
     for (const part of this.parts.members) {
-      if (part.isRunning && part.host.name === host )
+      if (part.isRunning && part.host.name === host)
         this.parts.onKill.forEach((listener) => listener(part, how));
     }
   }
@@ -294,7 +292,10 @@ mastersOf(shard?: number): string[] {
       name: kind === 'server' && shard === undefined ? host : processName(host, kind, shard),
       host,
       kind,
-      port: shard !== undefined ? shardPorts(parseMemberName(self), shard)[0] : addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
+      port:
+        shard !== undefined
+          ? shardPorts(parseMemberName(self), shard)[0]
+          : addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
       lines: [],
       logLevel: this.logLevel,
       part: { processName: processName(host, kind, shard), configPath },
@@ -352,7 +353,14 @@ mastersOf(shard?: number): string[] {
   private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['presentList'] {
     process.host.disk.put(MEMBERS_PATH, options.members.join());
     const log = this.surroundingsOf(host, process).logOf('member');
-    return watchMembersFile(process.disk, log, MEMBERS_PATH, parseMemberName(options.self ?? host), undefined, options.shardCount);
+    return watchMembersFile(
+      process.disk,
+      log,
+      MEMBERS_PATH,
+      parseMemberName(options.self ?? host),
+      undefined,
+      options.shardCount,
+    );
   }
 
   private surroundingsOf(host: string, process: VirtualProcess): Machine {
@@ -375,7 +383,9 @@ mastersOf(shard?: number): string[] {
     host: string,
     kind: PartKind,
     path: string,
-    onExit: (how: string) => void, shard?: number): RunningProcess {
+    onExit: (how: string) => void,
+    shard?: number,
+  ): RunningProcess {
     const machine = this.machine(host);
     const name = processName(host, kind, shard);
     const process = this.virtualWorld.createProcess(name, { ...machine.options.clock, host });
@@ -407,11 +417,16 @@ mastersOf(shard?: number): string[] {
 }
 
 function processName(host: string, kind: PartKind, shard?: number): string {
- return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
+  return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
 }
 
 function accessOf(options: ServedOptions, passwords: () => readonly string[]): AccessSettings {
   const namesOf = (hosts: readonly string[] = []) => hosts.map((host) => parseMemberName(host));
-  const list = checkedList(namesOf(options.members), namesOf(options.witnesses), options.isCluster === true, options.shardCount);
+  const list = checkedList(
+    namesOf(options.members),
+    namesOf(options.witnesses),
+    options.isCluster === true,
+    options.shardCount,
+  );
   return { list, bindHost: '0.0.0.0', passwords, listenTls: null };
 }

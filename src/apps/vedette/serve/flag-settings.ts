@@ -30,6 +30,7 @@ import {
   CLIENT_PORT,
   dataMembers,
   parseMemberNames,
+  SHARD_SIZE,
   type MemberList,
   type MemberName,
 } from '../../../member/model/member-list.js';
@@ -64,23 +65,40 @@ function refuse(problem: string): never {
 export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
   const namesIn = (text = ''): MemberName[] => parseMemberNames(text, flags.port);
   const { shards } = flags;
-  if (shards !== undefined && flags.cluster === true) refuse('--shards and --cluster are two kinds of sharding; give only one');
-  if (flags.shard !== undefined && shards !== undefined) refuse('--shard needs --cluster; with --shards use --zone');
-  if (flags.membersFile !== undefined) { if (flags.cluster !== true && shards === undefined)
-      refuse('--members-file needs --cluster or --shards. A group gets another list by a restart with --members.');
+  if (shards !== undefined && flags.cluster === true)
+    refuse('--shards and --cluster are two kinds of sharding; give only one');
+  if (flags.shard !== undefined && shards !== undefined)
+    refuse('--shard needs --cluster; with --shards use --zone');
+  if (flags.membersFile !== undefined) {
+    if (flags.cluster !== true && shards === undefined)
+      refuse(
+        '--members-file needs --cluster or --shards. A group gets another list by a restart with --members.',
+      );
     return checkedList(
-      readMembersFile(disk, flags.membersFile, flags.port, shards).names, namesIn(flags.witness), true, shards,
+      readMembersFile(disk, flags.membersFile, flags.port, shards).names,
+      namesIn(flags.witness),
+      true,
+      shards,
     );
   }
   if (flags.proxyOnly === true && flags.members === undefined) refuse('--proxy-only needs --members');
-  if (flags.shard !== undefined && flags.cluster !== true) refuse('--shard needs --cluster. For the number of shards, give --shards.');
-  return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true,
- // A proxy learns from the members that they have shards, and need not list all of them.
- flags.proxyOnly === true ? undefined : shards);
+  if (flags.shard !== undefined && flags.cluster !== true)
+    refuse('--shard needs --cluster. For the number of shards, give --shards.');
+  return checkedList(
+    namesIn(flags.members ?? '127.0.0.1'),
+    namesIn(flags.witness),
+    flags.cluster === true,
+    // A proxy learns from the members that they have shards, and need not list all of them.
+    flags.proxyOnly === true ? undefined : shards,
+  );
 }
 
 /** The list of a `--proxy-only` if its `--port` does not apply to the members; null if that gives no other valid list. */
-export function listAtDefaultPort(platform: Platform, flags: ServeFlags, list: MemberList): MemberList | null {
+export function listAtDefaultPort(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+): MemberList | null {
   try {
     const other = listOf(platform, { ...flags, port: CLIENT_PORT });
     return other.names.every((name) => list.names.includes(name)) ? null : other;
@@ -182,15 +200,23 @@ export function memberSettings(
     other === host || (isLoopbackHost(other) && isLoopbackHost(host));
   const neighbours = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
   const backupBytes = flags.backup === undefined ? 0 : BACKUP_BYTES;
-  const serverCount = flags.shards === undefined ? 1 : Math.ceil((SHARD_SIZE * flags.shards) / access.list.names.length);
- const idleBytes = IDLE_BYTES + IDLE_SERVER_BYTES * (serverCount - 1);
-const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
+  const serverCount =
+    flags.shards === undefined ? 1 : Math.ceil((SHARD_SIZE * flags.shards) / access.list.names.length);
+  const idleBytes = IDLE_BYTES + IDLE_SERVER_BYTES * (serverCount - 1);
+  const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
   return {
     ...access,
     presentList:
       flags.membersFile === undefined
         ? undefined
-        : watchMembersFile(platform.disk, machine.logOf('member'), flags.membersFile, self, flags.port, flags.shards),
+        : watchMembersFile(
+            platform.disk,
+            machine.logOf('member'),
+            flags.membersFile,
+            self,
+            flags.port,
+            flags.shards,
+          ),
     self,
     machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),
@@ -232,7 +258,10 @@ function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
   const { platform, network } = machine;
   if (flags.replicateFrom === undefined) return null;
   const usesTls = flags.sourceTls === true;
-  if (flags.cluster === true || flags.shards !== undefined) refuse(`--replicate-from does not work with ${flags.cluster === true ? '--cluster' : '--shards'}. Start the members without it, and copy the data with \`vedette migrate\`.`);
+  if (flags.cluster === true || flags.shards !== undefined)
+    refuse(
+      `--replicate-from does not work with ${flags.cluster === true ? '--cluster' : '--shards'}. Start the members without it, and copy the data with \`vedette migrate\`.`,
+    );
   if (usesTls && flags.cert === undefined)
     refuse('--source-tls needs --cert, and the authority of the source in --cacert');
   const password =

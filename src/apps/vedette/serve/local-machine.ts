@@ -3,6 +3,7 @@ import { createLogger, type Logger } from '../../../base/log/logger.js';
 import type { Network, Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
+import { shardName, type ShardId } from '../../../member/model/layout.js';
 import type { Machine, PartKind, RunningProcess } from '../../../member/model/settings.js';
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
@@ -51,7 +52,12 @@ export class LocalMachine implements Machine {
     return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
   }
 
-  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void, shard?: ShardId): RunningProcess {
+  startProcess(
+    kind: PartKind,
+    configPath: string,
+    onExit: (how: string) => void,
+    shard?: ShardId,
+  ): RunningProcess {
     const onLine = (line: string): void => this.write(kind, `${line}\n`, shard && shardName(shard));
     return this.startProgram(`vedette-${kind}`, [configPath], HIDDEN_VARIABLES, onLine, onExit);
   }
@@ -88,7 +94,8 @@ export class LocalMachine implements Machine {
     if (line === null) return;
     const output = this.platform.logs.standardOutput();
     if (this.flags.logFormat !== 'json') output.write(`${(shard ?? part).padEnd(NAME_WIDTH)} ${line}`);
-    else if (line.startsWith('{"')) output.write(`${JSON.stringify({ part, shard }).slice(0, -1)},${line.slice(1)}`);
+    else if (line.startsWith('{"'))
+      output.write(`${JSON.stringify({ part, shard }).slice(0, -1)},${line.slice(1)}`);
     else
       output.write(
         `${JSON.stringify({ part, shard, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,

@@ -3,8 +3,10 @@ import { delay } from '../../../base/platform/delay.js';
 import { shardOf } from '../../../member/decisions/layout.js';
 import { objectionToLoss } from '../../../member/decisions/accept-loss.js';
 import { ServeError } from '../../../member/model/errors.js';
+import { shardName } from '../../../member/model/layout.js';
 import { majorityOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
+import { projectionOf } from '../../../member/model/server-reports.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 
@@ -50,13 +52,20 @@ export async function acceptLoss(access: MemberAccess, screen: Screen, member: M
     const shardScreen = { line: (text: string) => screen.line(prefix + projection.withMemberNames(text)) };
     const others = servers.filter((each) => each !== own);
     try {
-      await acceptLossAt(access, shardScreen, member, [own, ...others], (report) => projection.reportsOf(report)[index]);
+      await acceptLossAt(
+        access,
+        shardScreen,
+        member,
+        [own, ...others],
+        (report) => projection.reportsOf(report)[index],
+      );
     } catch (error) {
       if (!(error instanceof ServeError && error.code === 'REFUSED')) throw error;
       refusals.push(prefix + projection.withMemberNames(error.message));
     }
   }
-  if (refusals.length === local.length) throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
+  if (refusals.length === local.length)
+    throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
   for (const refusal of refusals) screen.line(refusal);
 }
 
@@ -79,7 +88,8 @@ async function acceptLossAt(
   const formerTerm = own.server?.term ?? 0;
   await access.request(member, 'accept-loss', own.name);
   // A member that has copied the data can take over before the next report.
-  const hasMaster = ({ server }: Report): boolean => server !== null && (server.isLeading || (server.counts && server.term > formerTerm));
+  const hasMaster = ({ server }: Report): boolean =>
+    server !== null && (server.isLeading || (server.counts && server.term > formerTerm));
   const { server } = serverIn(await untilReport(access, member, (report) => hasMaster(serverIn(report))));
   screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
   if (silent.length < majorityOf(mates.length)) return;

@@ -4,7 +4,7 @@ import { parseMemorySize } from '../../../base/config/memory-units.js';
 import type { LogFormat, LogLevel } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../../proxy/settings.js';
-import { CLIENT_PORT } from '../../../member/model/member-list.js';
+import { CLIENT_PORT, MAX_SHARDS } from '../../../member/model/member-list.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
 import { isNo, memorySize, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
 import { publicKeysOption } from '../backup/key-flags.js';
@@ -20,7 +20,7 @@ export interface ServeFlags {
   readonly config?: string;
   readonly maxmemory?: number;
   readonly shards?: number;
-readonly cluster?: true;
+  readonly cluster?: true;
   readonly zone?: string;
   readonly machine?: string;
   readonly shard?: string;
@@ -198,9 +198,15 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--cacert <file>', "the CA that signs the members' certificates"),
     ],
     'Shards and placement:': [
-      new Option('--shards <count>', 'divide the keys among this many shards; each member runs a server for each of its shards').argParser(shardCount),
-new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
-      new Option('--members-file <file>', 'replaces --members with --shards or --cluster; a change needs no restart'),
+      new Option(
+        '--shards <count>',
+        'divide the keys among this many shards; each member runs a server for each of its shards',
+      ).argParser(shardCount),
+      new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
+      new Option(
+        '--members-file <file>',
+        'replaces --members with --shards or --cluster; a change needs no restart',
+      ),
       new Option('--shard <label>', 'form a shard only with members that have the same label'),
       new Option('--zone <name>', "this member's zone; the members of a shard are placed in different zones"),
       new Option(

@@ -13,7 +13,16 @@ import { savedName } from '../../../member/directory/folder.js';
 import { Front } from '../../../member/front.js';
 import { Member } from '../../../member/member.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { addressOf, type MemberName, type PortKind } from '../../../member/model/member-list.js';
+import { shardedLayoutOf } from '../../../member/model/layout.js';
+import {
+  addressOf,
+  isSharded,
+  proxyPortOf,
+  shardPorts,
+  type MemberName,
+  type PortKind,
+} from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { hasListener } from '../../topologies/ports/ports.js';
 import { onAskedToEnd } from '../signals.js';
@@ -95,7 +104,9 @@ function portSearchOf(
 ): MemberPortSearch | null {
   const fallback = listAtDefaultPort(machine.platform, flags, access.list);
   const directory = join(flags.dir, PROXY_DIRECTORY);
-  return fallback && new MemberPortSearch(machine, access, fallback, directory, (list) => front.useList(list));
+  return (
+    fallback && new MemberPortSearch(machine, access, fallback, directory, (list) => front.useList(list))
+  );
 }
 
 async function backupOf(
@@ -114,8 +125,8 @@ function portsOf({ list }: AccessSettings, self: MemberName, flags: ServeFlags):
   if (flags.proxyOnly === true) return ['clients', 'http'];
   if (list.witnesses.includes(self)) return ['http', 'peers', 'sentinel'];
   // A shard whose port is taken must not keep the others from starting.
- if (isSharded(list)) return ['clients', 'http', 'peers'];
-return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
+  if (isSharded(list)) return ['clients', 'http', 'peers'];
+  return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
 }
 
 /** @throws ServeError */
@@ -180,9 +191,15 @@ function lastShardOf({ group, list }: Report): number | undefined {
   return shardedLayoutOf(group)?.shards.at(-1)?.number ?? list.shardCount;
 }
 
-function announce(log: Logger, access: AccessSettings, self: MemberName, flags: ServeFlags, lastShard?: number): void {
+function announce(
+  log: Logger,
+  access: AccessSettings,
+  self: MemberName,
+  flags: ServeFlags,
+  lastShard?: number,
+): void {
   const hasProxyPort = proxyPortOf(access.list) === 'proxy' && flags.proxyOnly !== true;
-const uses = {
+  const uses = {
     clients: hasProxyPort ? 'clients of Redis Cluster' : 'clients',
     proxy: 'other clients',
     sentinel: 'Sentinel clients',
@@ -193,8 +210,11 @@ const uses = {
   const kinds = portsOf(access, self, flags);
   if (hasProxyPort) kinds.splice(1, 0, 'proxy');
   const ports = kinds.map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
-  if (lastShard !== undefined) ports.push(`${shardPorts(self, 1)[0]} to ${shardPorts(self, lastShard)[1]} for the shards and Redis Cluster clients`);
-log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
+  if (lastShard !== undefined)
+    ports.push(
+      `${shardPorts(self, 1)[0]} to ${shardPorts(self, lastShard)[1]} for the shards and Redis Cluster clients`,
+    );
+  log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
   if (flags.clientsWithoutPassword === true)
     log.notice(
       flags.proxyOnly === true

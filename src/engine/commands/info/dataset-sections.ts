@@ -1,4 +1,5 @@
 /** INFO sections about the dataset: memory, persistence, keyspace. */
+import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Database } from '../../../data/keyspace/database.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';

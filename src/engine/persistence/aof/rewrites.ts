@@ -138,7 +138,7 @@ export class Rewrites {
     const dearMs = this.server.dispatcher.timing.dearWriteMs - this.dearMsInBase;
     if (sizeBytes + dearMs * BYTES_PER_DEAR_MS < dueAtBytes || this.limit.holds(failures, nowMs)) return;
     if (this.server.administration?.defersRewrite?.() === true) return;
-const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
+    const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
     const dear = sizeBytes < dueAtBytes ? ` and ${Math.ceil(dearMs)} ms of slow writes` : '';
     log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${dear}`);
     this.begin();

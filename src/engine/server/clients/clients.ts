@@ -1,4 +1,5 @@
 /** The clients of a server: accepting, limits, closing, and their description in CLIENT LIST. */
+import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { OutputBufferLimit } from '../../../base/config/special-types.js';
 import type { Connection } from '../../../base/platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../../base/resp/request-decoder.js';
@@ -284,8 +285,9 @@ export class Clients {
   /** `maxmemory-clients` in bytes. It may be a percentage of `maxmemory`. 0: no limit. */
   private evictionLimitBytes(): number {
     const { values } = this.server.config;
- const limit = values['maxmemory-clients'];
-    const bytes = limit.unit === 'bytes' ? limit.amount : Math.floor((limit.amount / 100) * memoryLimitBytes(values));
+    const limit = values['maxmemory-clients'];
+    const bytes =
+      limit.unit === 'bytes' ? limit.amount : Math.floor((limit.amount / 100) * memoryLimitBytes(values));
     return bytes === 0 ? 0 : Math.max(bytes, LEAST_CLIENT_LIMIT_BYTES);
   }
 

@@ -4,6 +4,7 @@
  * `maxmemory` is compared with the server's own count of its dataset, buffers, scripts and backlog, because the system's figure
  * covers the whole process and falls only after garbage collection. process-memory.ts watches that figure.
  */
+import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
@@ -51,7 +52,7 @@ export class MemoryUsage implements Gate {
     const { config } = this.server;
     config.follow(['maxmemory', 'maxmemory-divisor', 'maxmemory-clients'], () => this.check());
     config.follow(['maxmemory'], ({ maxmemory }) => this.process.checkMaxmemory(maxmemory));
- config.follow(['maxmemory', 'maxmemory-divisor'], () => {
+    config.follow(['maxmemory', 'maxmemory-divisor'], () => {
       if (!this.isWithinLimit()) this.scheduleEviction();
     });
   }
