@@ -15,6 +15,7 @@ import { addressOf, type MemberName } from './model/member-list.js';
 import type { Report } from './model/report.js';
 import { routingOf } from './model/routing.js';
 import type { Schedule } from './model/schedule.js';
+import { memberOfServer } from './model/server-reports.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
 import type { Users } from './model/users.js';
@@ -146,7 +147,8 @@ export class Exchange {
     return { ...answer, report, secret: keyring?.origin === folder.keyring.origin ? null : secret };
   }
 
-  askLeads(name: MemberName, callback: (leads: boolean) => void): void {
+  askLeads(server: MemberName, callback: (leads: boolean) => void): void {
+    const name = memberOfServer(this.context.folder.state.group, server);
     const { platform, network } = this.context.machine;
     const connection = new ClientConnection(
       { timers: platform.timers, network },
@@ -154,7 +156,7 @@ export class Exchange {
     );
     askMember(
       connection,
-      { ...this.request(), sender: null, order: 'prove-lead' },
+      { ...this.request(), sender: null, order: 'prove-lead', subject: server },
       PEER_TIMEOUT_MS,
       (answer) => {
         connection.close();

@@ -1,5 +1,5 @@
 /**
- * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a controller run its parts.
+ * A member of `vedette serve`. It finds the other members, forms or joins their group, and then runs its servers (supervision/).
  *
  * All work happens in {@link Member.reconcile}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
@@ -11,53 +11,48 @@ import { MEMBER_DIRECTORY } from '../instance/launch/member-files.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
+import { invariant } from '../failover/durable/invariant.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
 import { flagLinesOf } from './access/config-files.js';
 import { Ledger } from './access/ledger.js';
 import { Passwords } from './access/passwords.js';
-import { membersIn, SecretController } from './access/secret-controller.js';
+import { SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './admission/admitter.js';
-import { tellSlowServers } from './components/proxy.js';
 import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { GroupView } from './decisions/group-view.js';
 import { Relay } from './detours/relay.js';
 import { Exchange } from './exchange.js';
-import { FitnessController } from './fitness/fitness-controller.js';
 import { Folder } from './directory/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
-import { ClusterController } from './controllers/cluster-controller.js';
 import { Departure } from './controllers/departure.js';
-import { GroupController } from './controllers/group-controller.js';
-import type { Controller, ControllerContext } from './controllers/controller.js';
 import { ServeError } from './model/errors.js';
-import { stampOf, type Keyring } from './model/keyring.js';
-import { addressOf, type MemberName } from './model/member-list.js';
+import { addressOf, isSharded } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
-import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './model/report.js';
-import { slowServersIn } from './model/routing.js';
+import { noteOf, type Group, type Report, type Trouble } from './model/report.js';
 import { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
-import { ServerWatch } from './components/server-watch.js';
-import { queueOverloadIn } from './components/views.js';
+import { ServerViews } from './decisions/server-views.js';
+import { namesToAsk } from './decisions/watched-members.js';
+import { ownReport, type MemberParts } from './own-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
-import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
-import { BusyRelay } from './silence/busy-relay.js';
-import { MasterWatch } from './silence/master-watch.js';
+import type { Servers } from './supervision/servers.js';
+import { ShardServers } from './supervision/shard-servers.js';
+import { SingleServer } from './supervision/single-server.js';
 import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './times.js';
 
 export class Member {
@@ -80,25 +75,19 @@ export class Member {
   private readonly exchange: Exchange;
   private readonly relay: Relay;
   private readonly port: PeerPort;
-  private readonly serverWatch: ServerWatch;
-  private readonly masterWatch: MasterWatch | null;
-  private readonly busyRelay: BusyRelay;
+  private readonly servers: Servers;
   private admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
-  private readonly readiness: Readiness;
   private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
-  private readonly fitness: FitnessController;
+  private readonly parts: MemberParts;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
   private phase: Report['phase'] = 'running';
-  private controller: Controller | null = null;
-  /** The keyring whose passwords the parts have. */
-  private appliedKeyring: Keyring | null = null;
   /** Set if the last reconciliation has failed at a file. */
   private folderTrouble: Trouble | null = null;
   /** At the last reconciliation the group was healthy. */
@@ -125,24 +114,22 @@ export class Member {
     this.secretController = new SecretController(platform, this.folder, this.log, schedule);
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
     this.notes = new Notes(schedule, this.log);
-    this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
-    this.readiness = new Readiness(schedule, settings, this.log);
-    this.serverWatch = new ServerWatch(platform, settings, this.log, schedule);
-    this.busyRelay = new BusyRelay(settings);
+    this.groupLog = new GroupLog(platform.clock, this.log);
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.relay = new Relay({
       network,
       users: this.users,
       schedule,
-      groupView: () => this.controller && this.groupView,
+      groupView: () => (this.servers.haveBegun ? this.groupView : null),
       addressOfNode: (id) => this.proxy?.addressOfNode(id),
-      onRequested: () => this.fitness.links.checkNewConnection(),
+      onRequested: () =>
+        this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
     });
     this.port = new PeerPort(
       platform.timers,
       (request, reply) => this.exchange.answer(request, reply),
       peerConnections,
-      () => this.controller?.witness ?? null,
+      () => this.servers.single?.controller?.witness ?? null,
       this.relay,
     );
     const owner = this.peersOwner();
@@ -170,33 +157,68 @@ export class Member {
       { machine, settings, runId, folder, users, passwords, ledger, administrator, peers, schedule },
       {
         report: () => this.report,
-        hasParts: () => this.controller !== null,
-        offset: () => this.controller?.server?.view?.shared.offset ?? null,
+        hasParts: () => this.servers.haveBegun,
+        offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
-    const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
-    this.masterWatch =
-      settings.watchesMachines === true ? new MasterWatch({ users, peers, ...context }) : null;
+    const context = {
+      machine,
+      settings,
+      folder,
+      serverFiles: folder,
+      log: this.log,
+      onChange: owner.onChange,
+    };
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.cutOff = new CutOff(schedule, peers, settings.downAfterMs, this.log, (error) => this.stop(error));
     this.departure = new Departure(this.folder, this.log);
-    this.fitness = new FitnessController(this.controllerContext(), peers);
+    this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
+      ...context,
+      users,
+      passwords,
+      ledger,
+      administrator,
+      peers,
+      schedule,
+      repair: this.repair,
+      fileUsers: this.exchange.fileUsers,
+      answeredAtMs: (name) => peers.answeredAtMs(name),
+      onFailure: (error) => this.stop(error),
+    });
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
-        createMoveIn: (source) => new MoveIn(this.controllerContext(), source, administrator),
+        createMoveIn: (source) => {
+          const { single } = this.servers;
+          invariant(single !== null, 'a member with --shards follows no source');
+          return new MoveIn(single.context, source, single.access);
+        },
         onConflict: (error) => this.stop(error),
       },
     );
+    const { addresses, forming, notes, exchange, servers } = this;
+    this.parts = {
+      ...context,
+      runId,
+      passwords,
+      ledger,
+      administrator,
+      peers,
+      addresses,
+      forming,
+      notes,
+      exchange,
+      servers,
+    };
     if (folder.stateProblem === null) checkFolder(folder, settings);
   }
 
   get isReady(): boolean {
-    return this.readiness.isReady;
+    return this.phase === 'running' && this.servers.isReady;
   }
 
   /** The others do not list this member, and may still need its vote. */
@@ -205,68 +227,8 @@ export class Member {
   }
 
   get report(): Report {
-    const { settings, folder } = this;
-    const { state } = folder;
-    const isWitness = settings.list.witnesses.includes(settings.self);
-    const view = this.controller?.server?.view ?? undefined;
-    const parts = this.controller?.describe() ?? {
-      hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
-      server: null,
-      sentinel: null,
-    };
-    return {
-      name: settings.self,
-      id: state.id,
-      runId: this.runId,
-      list: settings.list,
-      agreedNames: state.names,
-      formerName: state.name === settings.self ? state.formerName : state.name,
-      reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
-      addresses: this.addresses.shared,
-      trouble: this.trouble,
-      hasFailingDisk: this.repair.hasFailingDisk,
-      isFsyncOverdue: this.repair.isFsyncOverdue || undefined,
-      hasDamagedFiles: this.repair.isDamaged,
-      zone: settings.zone,
-      machine: settings.machineName,
-      shardLabel: settings.shardLabel,
-      group: state.group,
-      roster: folder.pending === null ? this.forming.roster : null,
-      hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
-      passwordHashes: this.passwords.ownHashes,
-      phase:
-        this.phase === 'running' && state.group !== null && this.controller === null ? 'retired' : this.phase,
-      isReady: this.isReady,
-      isLeaving: this.isLeaving,
-      notes: this.notes.texts,
-      typedNotes: this.notes.all,
-      access: this.accessReport,
-      changedSettings: this.ledger.changedSettings,
-      hasObserverUser: true,
-      silenceLimitMs: this.masterWatch?.limitMs,
-      backup: this.backup,
-      slowLogSerial: this.exchange.slowLog.serial || undefined,
-      fitness: this.fitness.report,
-      overload: view && (this.serverWatch.overload ?? queueOverloadIn(view.info)),
-      ...this.serverWatch.report,
-      ...parts,
-      hasData: parts.hasData && !this.repair.isDamaged,
-    };
-  }
-
-  private get accessReport(): AccessReport {
-    const { hash } = this.machine.platform;
-    const { keyring } = this.folder;
-    return {
-      ledger: this.ledger.digest,
-      keyring: stampOf(hash, keyring),
-      appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
-      isChangingSecret: keyring.step !== 'settled',
-      hasOldPassword: this.passwords.hasGivenUpPassword,
-      arePasswordsDisputed: this.passwords.areDisputed,
-      isOpenToClients: this.settings.isOpenToClients,
-      ...this.administrator.report,
-    };
+    const { phase, isReady, isLeaving, backup, trouble } = this;
+    return ownReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
   }
 
   /** The reports of the other members that answer. */
@@ -293,12 +255,12 @@ export class Member {
   }
 
   get proxy(): Proxy | null {
-    return this.controller?.proxy ?? null;
+    return this.servers.proxy;
   }
 
   /** Null while the member takes no part in a group, because it may lack the secret. */
   get observerLogin(): Credentials | null {
-    return this.controller && this.users.loginOf('observer');
+    return this.servers.haveBegun ? this.users.loginOf('observer') : null;
   }
 
   /** The SHA-256 of each password that clients may use. */
@@ -337,24 +299,19 @@ export class Member {
   stop(error: ServeError | null = null): void {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
-    this.readiness.isReady = false;
     this.forming.close();
-    this.fitness.close();
     this.publish();
     const finish = (): void => {
       this.listener?.close();
       this.ticker?.cancel();
       this.port.close();
-      this.masterWatch?.close();
+      this.servers.close();
       this.admitter.close();
-      this.administrator.close();
       this.schedule.close();
       this.peers.watch([]);
       this.ledger.close(() => this.onEnd(error));
     };
-    const parts = this.controller ?? this.forming.moveIn;
-    if (parts === null) finish();
-    else parts.stop(finish);
+    (this.forming.moveIn ?? this.servers).stop(finish);
   }
 
   private peersOwner(): PeersOwner {
@@ -380,7 +337,8 @@ export class Member {
     settings.list = settings.presentList?.() ?? settings.list;
     this.work();
     this.publish();
-    if (!this.isSettled || this.serverWatch.isUnsettled || this.administrator.hasWork)
+    const isAnySlow = this.servers.supervisors.some(({ serverWatch }) => serverWatch.isUnsettled);
+    if (!this.isSettled || isAnySlow || this.administrator.hasWork)
       schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
   }
 
@@ -397,28 +355,34 @@ export class Member {
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
     this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
-      if (this.serverWatch.readPulse()) this.schedule.onEvent();
+      for (const { serverWatch } of this.servers.supervisors)
+        if (serverWatch.readPulse()) this.schedule.onEvent();
       if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
 
   private heartbeat(): void {
-    const { settings, controller } = this;
+    const { settings } = this;
+    const { supervisors } = this.servers;
     this.peers.heartbeat();
     this.admitter.ownPlaces.heartbeat();
-    (controller ?? this.forming.moveIn?.server)?.heartbeat();
-    if (controller !== null && this.phase === 'running') this.repair.check.reconcile(false);
-    if (controller !== null)
-      this.fitness.heartbeat(this.isSettled && (this.proxy?.counters.clients ?? 0) === 0);
+    this.forming.moveIn?.server.heartbeat();
+    const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
+    for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     // Files and measurements change without an event.
-    this.schedule.sample([settings.passwords(), settings.presentList?.(), this.fitness.report]);
+    this.schedule.sample([
+      settings.passwords(),
+      settings.presentList?.(),
+      supervisors.map(({ fitness }) => fitness.report),
+    ]);
   }
 
   private work(): void {
-    this.exchange.slowLog.takeOwn(this.controller?.server?.view?.slowLog ?? null);
+    for (const { server, name } of this.servers.supervisors)
+      this.exchange.slowLog.takeOwn(server?.view?.slowLog ?? null, name);
     this.administer();
     if (this.phase === 'stopping') return;
-    this.watchServer();
+    this.servers.watch(this.report, this.otherReports);
     const { group } = this.folder.state;
     this.folderTrouble = null;
     try {
@@ -439,29 +403,14 @@ export class Member {
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    this.administrator.attach(this.controller?.server ?? this.forming.moveIn?.server ?? null);
-    const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
-    if (groupView !== null) this.masterWatch?.reconcile(groupView, this.controller);
-    if (groupView !== null) this.controller?.followLeader?.(groupView);
-    // The server's clock must be right before the administrator lets it serve.
-    if (groupView !== null && this.controller !== null)
-      this.fitness.clock.reconcile(groupView, this.controller.server);
-    this.administrator.reconcile(groupView);
-  }
-
-  private watchServer(): void {
-    const { report, otherReports } = this;
-    const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
-    const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
-    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
-    this.serverWatch.reconcile(report.server, mates);
-    const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
-    tellSlowServers(this.proxy, slowServersIn(all));
-    const server = this.controller?.server ?? null;
-    if (server === null) return;
-    this.busyRelay.relayHeartbeats(server, fellows);
-    this.busyRelay.sendLimits(server, all, mates);
-    this.busyRelay.interruptIf(this.serverWatch.isOverdue, server);
+    for (const { access, server } of this.servers.supervisors)
+      access.attach(server ?? this.forming.moveIn?.server ?? null);
+    this.groupView = group && new GroupView(this.report, group, this.peers.contacts);
+    const views = this.groupView && new ServerViews(this.groupView);
+    // A server's clock must be right before the administrator lets it serve.
+    if (views !== null)
+      for (const { supervisor, view } of this.servers.placedIn(views)) supervisor.followMaster(view);
+    this.administrator.reconcile(views);
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
@@ -484,93 +433,49 @@ export class Member {
   }
 
   private keep(group: Group): void {
-    const { settings, controller, admitter, repair } = this;
+    const { settings, servers, admitter } = this;
     const groupView = new GroupView(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
     this.peers.watch([...namesToAsk(groupView), ...formerNames, ...this.departure.successors]);
     if (this.phase === 'retired') return;
     if (groupView.isStranger) return this.stop(this.strangerError());
     const isBehind = this.secretController.adopt(groupView.contacts);
-    if (controller === null) return isBehind ? undefined : this.begin(groupView);
-    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw(controller);
+    if (!servers.haveBegun) return isBehind ? undefined : this.begin(groupView);
+    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw();
     this.passwords.learn(groupView);
     this.users.notePasswords(this.passwords.acceptedHashes);
-    const condition = controller.reconcile(groupView);
-    if (condition.hasLogins) this.noteLogins(groupView);
+    const { proxy } = servers;
+    const notes = servers.reconcile(groupView);
     this.secretController.reconcile(groupView);
-    this.isSettled = condition.works && groupView.health === 'healthy';
-    repair.reconcile(groupView, controller.server, controller.hasAllParts);
+    this.isSettled = servers.work('every') && groupView.health === 'healthy';
     this.tell([
-      ...condition.notes,
-      ...this.fitness.reconcile(groupView, controller.server),
+      ...notes,
       ...this.relay.notes,
-      ...this.fitness.clock.notes,
       ...admitter.notes,
       ...disagreements(groupView),
       ...this.exchange.visitors.notes(groupView),
     ]);
-    this.groupLog.reconcile(groupView, controller.proxy?.counters.pausedMs ?? 0);
-    if (settings.refusesWhenCutOff === true && controller.proxy !== null)
-      this.cutOff.reconcile(groupView, condition.works, controller.proxy);
-    this.readiness.judge(groupView, condition, {
-      hasAllParts: controller.hasAllParts && !repair.hasFailingDisk && controller.proxy?.isRefusing !== true,
-      isGateClosed: this.administrator.isGateClosed,
-    });
-    if (this.departure.reconcile(groupView, controller)) this.withdraw(controller);
+    this.groupLog.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
+    if (settings.refusesWhenCutOff === true && proxy !== null)
+      this.cutOff.reconcile(groupView, servers.work('some'), proxy);
+    if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
-  /** A replica's link outlasts its password. */
-  private noteLogins(groupView: GroupView): void {
-    const {
-      appliedKeyring: former,
-      folder: { keyring },
-    } = this;
-    this.appliedKeyring = keyring;
-    if (
-      former === null ||
-      keyring.step !== 'settled' ||
-      (former.step === 'settled' && former.secret === keyring.secret)
-    )
-      return;
-    const kind = groupView.list.isCluster ? 'clients' : 'server';
-    this.administrator.keepOnlyReplicas(
-      membersIn(groupView).map((name) => formatAddress(addressOf(name, kind))),
-    );
-  }
-
-  /** Makes the controller, when the member is admitted. */
+  /** Starts the parts, when the member is admitted. */
   private begin(groupView: GroupView): void {
     const { folder, settings, admitter } = this;
     if (this.departure.holdsBack(groupView)) return;
     if (!admitter.admits(groupView))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
-    if (
-      folder.state.hasLeft === true &&
-      !groupView.others.some(({ list }) => list.names.includes(settings.self))
-    )
-      return this.tell([
-        {
-          kind: 'problem',
-          text: `${settings.self} has left the group.`,
-          detail: 'It returns when the others list it again.',
-        },
-      ]);
-    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
-    const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
-    // Other members that have left may still answer, with the size of their time.
-    const isOutsider =
-      !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
-    if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
-      return folder.save({ group: { ...groupView.group, size } }, this.schedule.onEvent);
-    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, this.schedule.onEvent);
+    const obstacles = this.departure.prepareReturn(groupView);
+    if (obstacles !== null) return this.tell(obstacles);
+    // A server that the group has removed meanwhile must not start.
+    if (this.servers.layouts?.adopt(groupView) === true) return;
     this.passwords.learn(groupView);
     this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
-    this.controller = settings.list.isCluster
-      ? new ClusterController(this.controllerContext())
-      : new GroupController(this.controllerContext());
-    if (this.proxy !== null) this.proxy.onRouteChange = this.schedule.onEvent;
+    this.servers.begin(groupView.group);
     this.schedule.onEvent();
   }
 
@@ -589,41 +494,14 @@ export class Member {
   }
 
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
-  private withdraw(controller: Controller): void {
+  private withdraw(): void {
     this.phase = 'retired';
-    this.fitness.suspend();
-    this.readiness.isReady = false;
     this.tell([]);
-    controller.stop(() => {
+    this.servers.stop(() => {
       if (this.phase !== 'retired') return;
-      this.controller = null;
+      this.servers.reset();
       this.phase = 'running';
     });
-  }
-
-  private controllerContext(): ControllerContext {
-    const { machine, settings, folder, log, passwords, users, ledger } = this;
-    return {
-      machine,
-      settings,
-      folder,
-      log,
-      users,
-      ledger,
-      fileUsers: this.exchange.fileUsers,
-      serverWatch: this.serverWatch,
-      schedule: this.schedule,
-      // ACL LIST shows hashes, and that of the password is enough to join the group.
-      configurationFacts: () => ({
-        settings,
-        users,
-        passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
-      }),
-      answeredAtMs: (name) => this.peers.answeredAtMs(name),
-      mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && this.repair.mayStart()),
-      onChange: this.schedule.onEvent,
-      onFailure: (error) => this.stop(error),
-    };
   }
 
   private takeOrder(order: Order, subject: string, done: OrderDone): void {
@@ -634,22 +512,14 @@ export class Member {
   }
 
   private orderContext(): OrderContext {
-    const { report, controller, log, folder, ledger, peers, administrator, secretController, admitter } =
-      this;
-    const state = { report, controller, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
-    return { ...state, log, folder, ledger, peers, administrator, secretController, admitter };
+    const { report, secretController, admitter } = this;
+    return {
+      ...this.parts,
+      report,
+      secretController,
+      admitter,
+      moveIn: this.forming.moveIn,
+      isRunning: this.phase === 'running',
+    };
   }
-}
-
-/** While the list changes, a member must also hear those that only others list. */
-function namesToAsk({ own, group, others }: GroupView): MemberName[] {
-  const listed = others.filter(({ name }) => own.list.names.includes(name));
-  const names = [
-    ...[own, ...listed].flatMap(({ list }) => list.names),
-    ...(group.layout?.shards.flatMap(({ members }) => members) ?? []),
-    ...(own.sentinel === null ? [] : [own.sentinel.master]),
-    // A member that leaves stays known until it has retired.
-    ...others.map(({ name }) => name),
-  ];
-  return names.filter((name) => name !== own.name);
 }

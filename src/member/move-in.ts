@@ -20,7 +20,7 @@ import {
 import { fence, formerSettingsOf, isFenced, unfence } from '../operations/migration/source/fence.js';
 import { describeProblems, takeInventory, type Inventory } from '../operations/migration/source/inventory.js';
 import { runProcedure, type Procedure } from '../operations/migration/source/procedure.js';
-import type { Administrator } from './access/administrator.js';
+import type { ServerAccess } from './access/server-access.js';
 import type { ControllerContext } from './controllers/controller.js';
 import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';
@@ -41,7 +41,7 @@ export class MoveIn {
   constructor(
     private readonly context: ControllerContext,
     private readonly source: Source,
-    private readonly administrator: Administrator,
+    private readonly access: ServerAccess,
   ) {
     this.server = new ServerProcess(context);
   }
@@ -161,7 +161,7 @@ export class MoveIn {
     onFailure: Done,
     then: (access: SourceAccess) => void,
   ): void {
-    const { link } = this.administrator;
+    const { link } = this.access;
     if (link === null) return onFailure('the server of this member does not run');
     link.check(assignments, (problems) => {
       if (!problems) return onFailure('the server of this member does not answer');

@@ -10,7 +10,7 @@ import { Alarm } from '../../base/platform/alarm.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Machine } from '../model/settings.js';
 import type { HeartbeatListener } from '../peers/machine-heartbeat.js';
-import type { Peers } from '../peers/peers.js';
+import type { PeerMachines } from '../peers/peers.js';
 import { MACHINE_HEARTBEAT_MS } from '../times.js';
 import type { SilenceLimit } from './silence-limit.js';
 
@@ -18,7 +18,7 @@ export interface MachineWatchContext {
   readonly machine: Machine;
   readonly limit: SilenceLimit;
   readonly downAfterMs: number;
-  readonly peers: Peers;
+  readonly peers: PeerMachines;
   /** {@link MachineWatch.isSilent} has changed. */
   onChange(): void;
 }

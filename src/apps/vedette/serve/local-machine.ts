@@ -3,6 +3,7 @@ import { createLogger, type Logger } from '../../../base/log/logger.js';
 import type { Network, Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
+import { shardName, type ShardId } from '../../../member/model/layout.js';
 import type { Machine, PartKind, RunningProcess } from '../../../member/model/settings.js';
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
@@ -44,15 +45,20 @@ export class LocalMachine implements Machine {
     this.guard = new ProcessGuard(platform.processes);
   }
 
-  logOf(part: Exclude<PartName, PartKind>): Logger {
-    const sink = { write: (line: string) => this.write(part, line) };
+  logOf(part: Exclude<PartName, PartKind>, shard?: string): Logger {
+    const sink = { write: (line: string) => this.write(part, line, shard) };
     const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
     const { loglevel: level, logFormat: format } = this.flags;
     return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
   }
 
-  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess {
-    const onLine = (line: string): void => this.write(kind, `${line}\n`);
+  startProcess(
+    kind: PartKind,
+    configPath: string,
+    onExit: (how: string) => void,
+    shard?: ShardId,
+  ): RunningProcess {
+    const onLine = (line: string): void => this.write(kind, `${line}\n`, shard && shardName(shard));
     return this.startProgram(`vedette-${kind}`, [configPath], HIDDEN_VARIABLES, onLine, onExit);
   }
 
@@ -83,15 +89,16 @@ export class LocalMachine implements Machine {
     this.guard.close();
   }
 
-  private write(part: PartName, written: string): void {
-    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs());
+  private write(part: PartName, written: string, shard?: string): void {
+    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs(), shard);
     if (line === null) return;
     const output = this.platform.logs.standardOutput();
-    if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);
-    else if (line.startsWith('{"')) output.write(`{"part":"${part}",${line.slice(1)}`);
+    if (this.flags.logFormat !== 'json') output.write(`${(shard ?? part).padEnd(NAME_WIDTH)} ${line}`);
+    else if (line.startsWith('{"'))
+      output.write(`${JSON.stringify({ part, shard }).slice(0, -1)},${line.slice(1)}`);
     else
       output.write(
-        `${JSON.stringify({ part, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
+        `${JSON.stringify({ part, shard, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
       );
   }
 }

@@ -4,6 +4,7 @@
  * `maxmemory` is compared with the server's own count of its dataset, buffers, scripts and backlog, because the system's figure
  * covers the whole process and falls only after garbage collection. process-memory.ts watches that figure.
  */
+import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
@@ -53,9 +54,9 @@ export class MemoryUsage implements Gate {
   /** Called when all parts whose memory counts are composed. */
   start(): void {
     const { config } = this.server;
-    config.follow(['maxmemory', 'maxmemory-clients'], () => this.check());
-    config.follow(['maxmemory'], ({ maxmemory }) => {
-      this.process.checkMaxmemory(maxmemory);
+    config.follow(['maxmemory', 'maxmemory-divisor', 'maxmemory-clients'], () => this.check());
+    config.follow(['maxmemory'], ({ maxmemory }) => this.process.checkMaxmemory(maxmemory));
+    config.follow(['maxmemory', 'maxmemory-divisor'], () => {
       if (!this.isWithinLimit()) this.scheduleEviction();
     });
   }
@@ -146,7 +147,7 @@ export class MemoryUsage implements Gate {
   }
 
   isWithinLimit(): boolean {
-    const { maxmemory } = this.server.config.values;
+    const maxmemory = memoryLimitBytes(this.server.config.values);
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
     const roomBytes = maxmemory - usedBytes - UNNOTED_BYTES;

@@ -1,0 +1,36 @@
+/** The one server of a group's member or of a `--cluster` member. It has the member's name and directory. */
+import { ClusterController } from '../controllers/cluster-controller.js';
+import { GroupController } from '../controllers/group-controller.js';
+import { ListedPlacement } from '../controllers/listed-placement.js';
+import type { ServerViews } from '../decisions/server-views.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Group } from '../model/report.js';
+import { Servers, type ServersReport } from './servers.js';
+import { Supervisor } from './supervisor.js';
+
+export class SingleServer extends Servers {
+  readonly single = new Supervisor(this.shared, this.context.repair);
+  readonly layouts = null;
+
+  get supervisors(): readonly Supervisor[] {
+    return [this.single];
+  }
+
+  describe(isRunning: boolean): ServersReport {
+    return this.single.describe(isRunning);
+  }
+
+  override begin(group: Group): void {
+    const { context } = this.single;
+    this.single.controller = context.settings.list.isCluster
+      ? new ClusterController(context, new ListedPlacement(context))
+      : new GroupController(context);
+    super.begin(group);
+  }
+
+  protected supervise({ member }: ServerViews): { isReady: boolean; notes: readonly Note[] } {
+    const { single } = this;
+    single.reconcile(member);
+    return { isReady: single.readiness.isReady, notes: single.condition?.notes ?? [] };
+  }
+}
