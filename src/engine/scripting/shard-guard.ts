@@ -70,6 +70,7 @@ export class ShardGuard {
   isPostponed = false;
   /** Null while no copies are made. */
   private originals: BytesMap<Original> | null = null;
+  private readonly copies: DetachedValue[] = [];
   /** In the order of the writes. Those of a key precede its copy. */
   private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
   /** The ends of large streams before the script's first append. They are older than the copies of their keys. */
@@ -94,7 +95,7 @@ export class ShardGuard {
   /** Frees the copies. */
   release(): void {
     if (this.originals === null) return;
-    for (const { value } of this.originals.values()) value?.free();
+    for (let copy; (copy = this.copies.pop()) !== undefined;) copy.free();
     this.originals = this.streamEnds = null;
     this.reversals = [];
   }
@@ -154,7 +155,7 @@ export class ShardGuard {
     const changed = new BytesMap<true>();
     for (const key of this.streamEnds?.keys() ?? []) {
       if (this.originals?.has(key) === false)
-        this.originals.set(key, originalOf(this.caller.database.get(key)));
+        this.originals.set(key, this.originalOf(this.caller.database.named(key)));
     }
     for (const [key, original] of this.originals ?? [])
       if (!this.restore(key, original)) changed.set(key, true);
@@ -184,8 +185,8 @@ export class ShardGuard {
     for (let i = 0; i < count; i++) {
       const key = request.text(positions[i]);
       if (originals.has(key)) continue;
-      const entry = this.caller.database.get(key);
-      const exists = entry !== undefined && !entry.isExpired;
+      const entry = this.caller.database.at(request, positions[i]);
+      const exists = entry.exists && !entry.isExpired;
       if (exists && onlyAppends(command.fullName, request, entry)) {
         const ends = (this.streamEnds ??= new BytesMap());
         if (!ends.has(key)) ends.set(key, new StreamEnd(entry));
@@ -198,8 +199,15 @@ export class ShardGuard {
         this.reversingCommands += reversal.length;
         continue;
       }
-      originals.set(key, originalOf(entry));
+      originals.set(key, this.originalOf(entry));
     }
+  }
+
+  private originalOf(entry: Entry): Original {
+    if (!entry.exists || entry.isExpired) return MISSING;
+    const value = entry.freeze();
+    this.copies.push(value);
+    return { value, sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs };
   }
 
   private mayReverse({ expiresAtMs }: Entry): boolean {
@@ -231,11 +239,6 @@ export class ShardGuard {
       ])
     );
   }
-}
-
-function originalOf(entry: Entry | undefined): Original {
-  if (entry === undefined || entry.isExpired) return MISSING;
-  return { value: entry.freeze(), sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs };
 }
 
 /** False only if the source shows the name of each command that it calls, and none is for all shards. */

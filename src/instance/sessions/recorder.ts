@@ -243,7 +243,7 @@ export class Recorder implements ClientSession {
   private noteSources(isRequestValid: boolean): void {
     const { client, command, session } = this;
     const reads = this.queuedReads ?? [];
-    if (isRequestValid && command !== undefined) collectReads(command, this.request, reads);
+    if (isRequestValid && command !== undefined) collectReads(command, this.request, reads, client);
     const { protocol } = client.reply;
     for (const words of reads)
       this.sources.push({ number: session.replies.last, database: client.database.index, protocol, words });

@@ -9,6 +9,7 @@ import { allocateBytes } from '../../base/resp/byte-ranges.js';
 import type { ProtocolVersion } from '../../base/resp/reply-sink.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { Request } from '../../base/resp/request.js';
+import { TypeCode } from '../../data/keyspace/value.js';
 import { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
@@ -16,6 +17,8 @@ import { mapEntries } from './reply-log.js';
 
 const MOST_READS_PER_COMMAND = 16;
 const LONGEST_READ_BYTES = 4096;
+/** At most this much surrounds a value in a reply. */
+const BULK_FRAME_BYTES = 16;
 const LF = 10;
 const START = '?[';
 
@@ -36,8 +39,11 @@ export interface Source {
 
 type Reference = [database: number, protocol: ProtocolVersion, checksum: number, ...words: string[]];
 
-/** Adds the reads that may give parts of a command's reply. */
-export function collectReads(command: Command, request: Request, reads: string[][]): void {
+/**
+ * Adds the reads that may give parts of a command's reply.
+ * @param caller given if the command has already run
+ */
+export function collectReads(command: Command, request: Request, reads: string[][], caller?: Client): void {
   if (reads.length >= MOST_READS_PER_COMMAND || command.parent !== null) return;
   if (READS.has(command.name)) {
     if (request.end - request.start <= LONGEST_READ_BYTES) reads.push([command.name, ...request.texts(1)]);
@@ -45,8 +51,15 @@ export function collectReads(command: Command, request: Request, reads: string[]
     reads.push(['get', request.text(1)]);
   } else if (command.spec.group === 'scripting') {
     const count = Math.min(request.safeInteger(2), request.count - 3, MOST_READS_PER_COMMAND);
-    for (let index = 0; index < count; index++) reads.push(['get', request.text(3 + index)]);
+    for (let index = 3; index < 3 + count; index++)
+      if (caller === undefined || isLongString(caller, request, index)) reads.push(['get', request.text(index)]);
   }
+}
+
+/** The scripts of job queues declare a dozen keys of other types, and trying a read of each would cost as much as the script. */
+function isLongString({ database, server }: Client, request: Request, index: number): boolean {
+  const entry = database.at(request, index);
+  return entry.type === TypeCode.String && entry.sizeBytes + BULK_FRAME_BYTES >= server.knobs.sessionReferencedBytes;
 }
 
 export class References {

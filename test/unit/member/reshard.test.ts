@@ -114,7 +114,8 @@ test('data that would not fit stop a resharding before it starts, or else at the
 test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 2, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '12mb');
-  for (const tag of ['a', 'b']) fill(world, tag, 1, 3_000_000);
+  fill(world, 'a', 1, 4_400_000);
+  fill(world, 'b', 1, 500_000);
   const [source, target] = [16_379, 16_399].map((port) => {
     const servers = THREE.members.map((host) => ({ host, ask: connect(world, host, port) }));
     for (const { ask } of servers) ask('AUTH', PASSWORD);

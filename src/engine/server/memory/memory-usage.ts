@@ -158,13 +158,13 @@ export class MemoryUsage implements Gate {
   /** The error for a slot move that needs more than `maxmemory`. */
   shortageForMove(addedBytes = 0): string {
     const neededBytes = this.read() - this.notCountedBytes + addedBytes;
-    const { maxmemory } = this.server.config.values;
-    return `OOM not enough memory for the moved keys: ${neededBytes} bytes needed so far, and 'maxmemory' is ${maxmemory}`;
+    const limitBytes = memoryLimitBytes(this.server.config.values);
+    return `OOM not enough memory for the moved keys: ${neededBytes} bytes needed so far, and the limit is ${limitBytes}`;
   }
 
   /** The error for a key of MIGRATE that could cause an eviction; null if it fits. */
   refusalOfMovedKey(sizeBytes: number): string | null {
-    const limitBytes = this.server.config.values.maxmemory * SHARE_FOR_MOVED_KEYS;
+    const limitBytes = memoryLimitBytes(this.server.config.values) * SHARE_FOR_MOVED_KEYS;
     const fits = limitBytes === 0 || this.read() - this.notCountedBytes + sizeBytes <= limitBytes;
     return fits ? null : this.shortageForMove(sizeBytes);
   }
