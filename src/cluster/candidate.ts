@@ -24,6 +24,7 @@ import { majorityOf } from './rules/serving-state.js';
 import { greatestConfigEpoch } from './rules/slot-claims.js';
 import { VOTE_SUBJECT } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
+import type { ShardRole } from './shard-elections/shard-role.js';
 
 /** After a refusal by the durable group: the replica with more data can win its election meanwhile. */
 const ASK_GROUP_AGAIN_MS = 500;
@@ -41,6 +42,7 @@ export interface CandidateParts {
   readonly messenger: Messenger;
   readonly events: FailoverEventPublisher;
   readonly role: OwnRole;
+readonly shardRole: ShardRole;
   readonly ownership: SlotOwnership;
   readonly group: DurableGroup;
   readonly fitness: MasterFitness;
@@ -75,7 +77,8 @@ export class Candidate {
   runDue(nowMs: number): number {
     const { context, election, manualFailover, placement } = this.parts;
     const { master, isMaster } = context.view.myself;
-    this.parts.fitness.observe(master);
+    if (context.view.electsInShard) return this.runWithoutVotes(master);
+this.parts.fitness.observe(master);
     if (isMaster || master === null || !this.isNeeded(master)) {
       this.rest(isMaster ? null : master);
       return Infinity;
@@ -99,7 +102,25 @@ export class Candidate {
     }
   }
 
-  /** There is no election to win. */
+  /** With shard elections the group replaces a failed master by itself, and its consent is all that a manual failover needs. */
+private runWithoutVotes(master: KnownNode | null): number {
+const { manualFailover, consent } = this.parts;
+if (master === null || !manualFailover.isReady) {
+consent.reset();
+this.rest(null);
+return Infinity;
+}
+const answer = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
+if (answer === 'given') this.takeOver(manualFailover.acceptsLoss);
+else if (answer === 'refused') {
+this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
+manualFailover.refuse();
+consent.reset();
+}
+return Infinity;
+}
+
+/** There is no election to win. */
   private rest(master: KnownNode | null): void {
     const { context, election, manualFailover, group, placement } = this.parts;
     const isFast = context.values['cluster-election-delay'] === 'fast';
@@ -304,8 +325,8 @@ export class Candidate {
 
   /** Takes over from the master without an election. */
   takeOver(acceptsLoss = false): void {
-    const { ownership, election } = this.parts;
-    ownership.bumpEpoch();
+    const { context, ownership, election } = this.parts;
+if (!context.view.electsInShard) ownership.bumpEpoch();
     election.reset();
     this.replaceMaster(acceptsLoss);
   }
@@ -316,7 +337,8 @@ export class Candidate {
       context.log.warning('This node takes over although acknowledged writes may be lost (user request).');
       group.acceptLoss();
     }
-    role.replaceMaster();
+    if (context.view.electsInShard) this.parts.shardRole.promote(acceptsLoss);
+else role.replaceMaster();
   }
 
   private publishHold(master: KnownNode, reason: HoldReason): void {

@@ -11,6 +11,7 @@ import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { Slot } from './view/slots.js';
+import type { SlotDisputes } from './shard-elections/slot-disputes.js';
 
 export type ManualFailoverKind = 'coordinated' | 'force' | 'takeover';
 
@@ -71,6 +72,7 @@ export interface ClusterActions {
   readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
+readonly disputes: SlotDisputes;
   /** Moves whole slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 

@@ -113,7 +113,10 @@ export class Cluster implements BusHandler {
 
   /** This node became a replica or a master. */
   roleChanged(): void {
-    this.parts.slotMigrations.roleChanged();
+    this.parts.shardRole.roleChanged();
+this.parts.confirmation.roleChanged();
+this.parts.disputes.clear();
+this.parts.slotMigrations.roleChanged();
   }
 
   get lineage(): Lineage {
@@ -131,6 +134,8 @@ export class Cluster implements BusHandler {
     this.replication.clusterNode = {
       id: () => this.view.myself.id,
       judgeMaster: (id) => this.parts.role.judgeMaster(id),
+follow: (leader) => this.parts.shardRole.followAddress(leader),
+promote: () => this.parts.shardRole.promote(),
     };
     this.replication.handOverWay = this.parts.handOver;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
@@ -166,7 +171,9 @@ export class Cluster implements BusHandler {
     const accept = (connection: Connection): void => this.bus.accept(connection);
     this.listeners.start(this.busPort, accept, (problem) => {
       if (problem === null) {
-        this.parts.standstill.start();
+        this.parts.standstill.update();
+this.parts.committedSlots.start();
+this.parts.shardRole.start();
         this.parts.recalledSlots.start();
         this.parts.slotMigrations.start();
         for (const node of this.view.nodes) if (node !== this.view.myself) this.bus.connect(node);
@@ -184,6 +191,7 @@ export class Cluster implements BusHandler {
     this.bus.close();
     this.parts.deadMasters.close();
     this.parts.openSlots.close();
+this.parts.disputes.clear();
     this.store.close();
     this.lock.release();
   }
@@ -229,9 +237,12 @@ export class Cluster implements BusHandler {
       this.parts.search.runDue(nowMs),
     );
     const manualFailoverMs = manualFailover.runDue(nowMs);
-    const openSlotsMs = this.parts.openSlots.runDue(nowMs);
+    const disputesMs = this.parts.disputes.runDue(nowMs);
+this.parts.shardRole.runDue();
+const openSlotsMs = this.parts.openSlots.runDue(nowMs);
     const stateMs = state.update();
-    standstill.settleReplies();
+    standstill.update();
+standstill.settleReplies();
     const candidateMs = candidate.runDue(nowMs);
     const handOverMs = handOver.runDue(nowMs);
     const migrationMs = this.migrate(nowMs);
@@ -243,7 +254,7 @@ export class Cluster implements BusHandler {
       detectorMs,
       membershipMs,
       manualFailoverMs,
-      openSlotsMs,
+      disputesMs, openSlotsMs,
       stateMs,
       candidateMs,
       handOverMs,

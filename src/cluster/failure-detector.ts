@@ -21,6 +21,8 @@ import type { KnownNode } from './view/node.js';
 /** At this interval one node gets an extra PING: of a few random ones, the one with the oldest PONG. */
 const SAMPLE_INTERVAL_MS = 1000;
 const SAMPLE_SIZE = 5;
+/** With shard elections the samples are enough for the nodes of other shards. One that they miss for so many rounds gets a PING. */
+const UNSAMPLED_ROUNDS = 3;
 /**
  * Redis checks its nodes every 100 ms (clusterCron), so that a shorter timeout has no effect there. Here it would
  * make nodes suspect each other during a round trip, and send PINGs without a pause.
@@ -92,7 +94,19 @@ export class FailureDetector {
     return configured === 0 ? Math.floor(this.timeoutMs / 2) : configured;
   }
 
-  /** The connection to the node broke. The node owes an answer from now on. */
+  /** No failover of this shard depends on such a node, so a node's traffic need not grow with the size of the cluster. */
+private isOnlySampled({ shardId, isMaster, health }: KnownNode): boolean {
+const { view, values } = this.parts.context;
+if (!view.electsInShard || values['cluster-ping-interval'] !== 0 || health !== 'alive') return false;
+return shardId !== view.myself.shardId && (!isMaster || view.areAllSlotsClaimed);
+}
+
+/** Another node does not reach this one. */
+verify(node: KnownNode): void {
+if (this.isOnlySampled(node) && node.pingSentMs === 0) this.ping(node);
+}
+
+/** The connection to the node broke. The node owes an answer from now on. */
   linkBroken(node: KnownNode, error: Error | null): void {
     const { context, suspicions, deadMasters } = this.parts;
     if (node.membership === 'member') suspicions.pingPending(node);
@@ -114,7 +128,9 @@ export class FailureDetector {
   /** Gossip tells of a recent PONG from the node, so that this node need not ping it so soon. */
   pongReported(node: KnownNode, pongReceivedMs: number): void {
     const { nowMs, view, values } = this.parts.context;
-    // Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
+    // The rare PINGs also repair what this node knows about the other one's role and slots.
+if (view.electsInShard) return;
+// Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
     const mustNoticeCut =
       values['min-replicas-to-acknowledge'] > 0 && values['cluster-election-delay'] === 'fast';
     if (mustNoticeCut && node === view.myself.master) return;
@@ -221,7 +237,9 @@ export class FailureDetector {
   }
 
   private check(node: KnownNode, nowMs: number): number {
-    const { timeoutMs, pingIntervalMs } = this;
+    const { timeoutMs } = this;
+const roundMs = this.isOnlySampled(node) ? this.parts.context.view.nodeCount * SAMPLE_INTERVAL_MS : 0;
+const pingIntervalMs = Math.max(this.pingIntervalMs, UNSAMPLED_ROUNDS * roundMs);
     if (nowMs >= this.linkReplacementMs(node)) this.parts.bus.reconnect(node);
     if (node.pingSentMs === 0 && (node.hasNoAddress || nowMs > node.pongReceivedMs + pingIntervalMs))
       this.ping(node);

@@ -113,7 +113,7 @@ export class HandOver implements HandOverWay {
     if (nowMs < dueMs) return Math.min(dueMs, endMs);
     const { rivals } = this;
     attempt.hasRivals ||= rivals.length > 0;
-    const isContested = attempt.hasRivals || attempt.epochs !== this.epochs;
+    const isContested = attempt.hasRivals || (!context.view.electsInShard && attempt.epochs !== this.epochs);
     if (hasBegun && !isContested && nowMs < attempt.askedMs + TURN_MS) return nowMs + TURN_CHECK_MS;
     if (hasBegun && rivals.some(({ id }) => id < context.view.myself.id)) {
       // The replica's own time may end during this wait, which is not its fault.
@@ -169,6 +169,7 @@ export class HandOver implements HandOverWay {
   /** The other masters that are handing over. */
   private get rivals(): KnownNode[] {
     const { context, bus } = this.parts;
+if (context.view.electsInShard) return [];
     return [...context.view.nodes].filter(
       (node) => node.isMaster && node.isPausedForFailover && bus.isConnectedTo(node),
     );
@@ -178,7 +179,8 @@ export class HandOver implements HandOverWay {
   private get hasVoters(): boolean {
     const { context, bus } = this.parts;
     const { view } = context;
-    let voters = 0;
+    if (view.electsInShard) return true;
+let voters = 0;
     for (const node of view.nodes) {
       const isThere = node === view.myself || bus.isConnectedTo(node);
       if (isThere && node.isMaster && node.slots.size > 0) voters++;

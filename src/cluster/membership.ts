@@ -157,7 +157,7 @@ export class Membership {
       if (isDown) detector.failureReported(sender, node);
       else detector.failureWithdrawn(sender, node);
     }
-    if (isDown) return;
+    if (isDown) return detector.verify(node);
     detector.pongReported(node, entry.pongReceivedSeconds * 1000);
     if (node.health === 'alive' || (entry.flags & NodeFlag.noAddress) !== 0 || entry.host === '') return;
     if (!hasAddress(node, entry) && !this.isRefuted(node, entry)) this.setAddress(node, entry);

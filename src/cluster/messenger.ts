@@ -51,7 +51,7 @@ export interface MessengerParts {
   readonly lineage: Lineage;
   readonly group: Pick<
     DurableGroup,
-    'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled' | 'isFsyncOverdue' | 'survivesFailure'
+    'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled' | 'isFsyncOverdue' | 'isLeading' | 'survivesFailure'
   >;
   readonly logStall: LogStall;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
@@ -240,7 +240,13 @@ export class Messenger {
     return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
   }
 
-  private header(body: MessageBody, isForced: boolean): MessageHeader {
+  private get shardElections(): MessageHeader['shardElections'] {
+const { view, values } = this.parts.context;
+if (!values['cluster-shard-elections']) return 'unsupported';
+return view.electsInShard && view.myself.isMaster && this.parts.group.isLeading ? 'leading' : 'supported';
+}
+
+private header(body: MessageBody, isForced: boolean): MessageHeader {
     const { context, lineage } = this.parts;
     const { view, values } = context;
     const { myself } = view;
@@ -261,6 +267,7 @@ export class Messenger {
       handicap: myself.handicap,
       isInPreferredZone: myself.isInPreferredZone,
       cannotWrite: this.cannotWrite,
+shardElections: this.shardElections,
       isPaused: view.isPausedForFailover,
       isForced,
       knowsExtensions: 'extensions' in body,

@@ -13,6 +13,8 @@ import { snapshotRecords } from './stock-moves.js';
 
 /** A state that records describe. */
 export interface RecordedState {
+/** The state also has records while no slot moves. */
+readonly isPermanent?: boolean;
   /** @param isLive the record comes from the master's stream, and not from a file or from this node */
   apply(record: string, isLive: boolean): void;
   /** The records that make the same state in another dataset. */
@@ -21,10 +23,15 @@ export interface RecordedState {
   clear(): void;
 }
 
+/** Changes no state. Its commit proves that its writer still leads. */
+export const BARRIER = 'barrier';
+
 /** Replicas of earlier releases know these kinds, and expect them as REPLCONF SLOT-IMPORT. */
 const IMPORT_KINDS = /^(begin|left|taking|taken|dropped) /;
 
 export class MoveRecords {
+/** Counts the records that change a state. */
+changeCount = 0;
   private readonly states: RecordedState[] = [];
   /** A snapshot is being loaded, or its records have not been applied. */
   private awaitsSnapshot = true;
@@ -62,6 +69,7 @@ export class MoveRecords {
 
   /** Adds a record to the present execution unit. */
   write(record: string): void {
+if (record !== BARRIER) this.changeCount++;
     // Redis logs an error for an unknown option of REPLCONF, but it ignores an unknown capability.
     const words = IMPORT_KINDS.test(record) ? ['SLOT-IMPORT', record] : ['CAPA', SLOT_RECORD_PREFIX + record];
     this.server.propagation.add(0, ['REPLCONF', ...words]);
@@ -112,7 +120,8 @@ export class MoveRecords {
   /** A snapshot has begun. The base of a log in the format of commands has no place for records, so they follow it. */
   private repeat(): void {
     const { server } = this;
-    if (this.all.length === 0) return;
+    const hasPreamble = server.config.values['aof-use-rdb-preamble'];
+if (this.states.every(({ records, isPermanent }) => records.length === 0 || (isPermanent === true && hasPreamble))) return;
     server.platform.timers.endOfTurn(() => {
       server.beginTurn();
       const { propagation } = server;

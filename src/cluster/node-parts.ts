@@ -41,6 +41,10 @@ import { StateMonitor } from './state-monitor.js';
 import { Voter } from './voter.js';
 import type { WorkScheduler } from './work-scheduler.js';
 import { shardAddresses } from './view/ports.js';
+import { CommittedSlots } from './shard-elections/committed-slots.js';
+import { ShardEpoch } from './shard-elections/shard-epoch.js';
+import { ShardRole } from './shard-elections/shard-role.js';
+import { SlotDisputes } from './shard-elections/slot-disputes.js';
 
 /** The objects that exist before the parts. */
 export interface NodeFoundation {
@@ -57,6 +61,9 @@ export interface NodeFoundation {
 export interface NodeParts {
   readonly actions: ClusterActions;
   readonly candidate: Candidate;
+readonly committedSlots: CommittedSlots;
+readonly disputes: SlotDisputes;
+readonly shardRole: ShardRole;
   readonly deadMasters: DeadMasters;
   readonly detector: FailureDetector;
   readonly events: FailoverEventPublisher;
@@ -84,17 +91,18 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const { group } = replication;
   const events = new FailoverEventPublisher(context.view, context.log, pubsub, platform.clock);
   const lineage = new Lineage(context, replication, keyspace);
-  const state = new StateMonitor(context, new ServingState(isNew));
+  const state = new StateMonitor(context, new ServingState(isNew), group);
   const standstill = new Standstill(server, context, state, scheduler);
   const forgottenNodes = new ForgottenNodes(context);
   const suspicions = new NodeSuspicions(context);
   const election = new ElectionAttempt(random);
   const records = new MoveRecords(server, replication, persistence);
-  const confirmation = new GroupConfirmation(context.view, replication);
+  const confirmation = new GroupConfirmation(context.view, replication, records);
+const committedSlots = new CommittedSlots(context, records);
   const endedImports = new EndedImports(context.view);
   const { slotIndex } = keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
-  const openSlots = new OpenSlots({ server, context, records, endedImports, lineage, slotIndex });
+  const openSlots = new OpenSlots({ server, context, records, committedSlots, endedImports, lineage, slotIndex });
   const messenger = new Messenger({
     logStall: server.logStall,
     context,
@@ -143,7 +151,9 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     endedImports,
   });
   const recalledSlots = new RecalledSlots(context, bus, messenger);
-  const ownership = new SlotOwnership({
+  const shardEpoch = new ShardEpoch({ context, committedSlots, confirmation, messenger, scheduler });
+const disputes = new SlotDisputes({ server, context, group, shardEpoch, openSlots, endedImports, messenger, scheduler });
+const ownership = new SlotOwnership({
     context,
     messenger,
     events,
@@ -152,14 +162,14 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     leftOverSlots: new LeftOverSlots(context, messenger, group),
     slotDeletion,
     state,
-    endedImports,
-    openSlots,
-  });
+    endedImports, openSlots, disputes, shardEpoch });
+const shardRole = new ShardRole({ context, replication, role, ownership, committedSlots, shardEpoch, manualFailover, messenger, events, scheduler });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const search = new NodeSearch(context, bus, suspicions);
   const voter = new Voter(context, messenger, events);
   const fitness = new MasterFitness(context, group, replication.guard, persistence, detector);
-  group.hasLostMaster = () => fitness.hasLostMaster;
+  group.electsInShard = () => context.view.electsInShard;
+group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
   group.isOnlyClusterNode = () => context.view.nodeCount === 1;
   group.lacksMasters = () => lacksVoters(context.view);
@@ -170,10 +180,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     lineage,
     messenger,
     events,
-    role,
-    ownership,
-    group,
-    fitness,
+    role, shardRole, ownership, group, fitness,
     consent: new GroupConsent(context, group, scheduler),
     eligibility: new Eligibility(
       context,
@@ -194,9 +201,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     messenger,
     membership,
     ownership,
-    role,
-    manualFailover,
-    search,
+    role, shardRole, manualFailover, search,
     state,
     voter,
     candidate,
@@ -207,7 +212,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     replication,
     records,
     confirmation,
-    openSlots,
+    openSlots, committedSlots, disputes,
     context,
     messenger,
     ownership,
@@ -241,13 +246,11 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     group,
     lineage,
     slotMigrations,
-    openSlots,
-    confirmation,
-    scheduler,
+    openSlots, confirmation, committedSlots, disputes, scheduler,
   });
   return {
     actions,
-    candidate,
+    candidate, committedSlots, disputes, shardRole,
     deadMasters,
     detector,
     events,

@@ -29,6 +29,8 @@ import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet, type Slot } from './view/slots.js';
 import type { WorkScheduler } from './work-scheduler.js';
+import type { CommittedSlots } from './shard-elections/committed-slots.js';
+import type { SlotDisputes } from './shard-elections/slot-disputes.js';
 
 export interface OperatorActionsParts {
   readonly server: Server;
@@ -52,6 +54,8 @@ export interface OperatorActionsParts {
   readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
+readonly committedSlots: CommittedSlots;
+readonly disputes: SlotDisputes;
   readonly scheduler: WorkScheduler;
 }
 
@@ -86,7 +90,11 @@ export class OperatorActions implements ClusterActions {
     return this.parts.confirmation;
   }
 
-  get changesToSave(): number {
+  get disputes(): SlotDisputes {
+return this.parts.disputes;
+}
+
+get changesToSave(): number {
     return this.parts.context.store.changesToSave;
   }
 
@@ -128,6 +136,7 @@ export class OperatorActions implements ClusterActions {
       context.log.warning('This node stays master although acknowledged writes may be lost (user request).');
       group.acceptLoss();
       group.onPromoted();
+this.disputes.concedeAll();
       return;
     }
     manualFailover.begin(kind, acceptsLoss);
@@ -217,6 +226,7 @@ export class OperatorActions implements ClusterActions {
   }
 
   announceTaking(slot: Slot): void {
+this.parts.committedSlots.reserveNext();
     const source = this.view.importingFrom.get(slot);
     if (source !== undefined) this.parts.ownership.endedImports.add(SlotSet.of([slot]), source);
   }

@@ -110,12 +110,23 @@ export class OwnRole {
 
   /** Takes over the role and the slots of this node's master. The caller has set the configuration epoch. */
   replaceMaster(): void {
-    const { context, replication, messenger, manualFailover, events, lineage, state } = this.parts;
+    const { context, events } = this.parts;
     const { view, store } = context;
     const { myself } = view;
     const former = myself.master;
     if (former === null) throw new Error('cluster: a node without a master cannot replace it');
     const promotion = peerAndMaster(myself);
+this.becomeMaster(former);
+// A listener may act on the event, so the new role must be on disk first.
+store.whenBindingSaved(() => {
+events.publish({ kind: 'promoted', ...promotion }); events.publishSwitch(former, myself); });
+}
+
+/** As {@link replaceMaster}, without the events. */
+becomeMaster(former: KnownNode): void {
+const { context, replication, messenger, manualFailover, lineage, state } = this.parts;
+const { view, store } = context;
+const { myself } = view;
     view.setMaster(myself, null);
     myself.role = 'master';
     view.setOwnerOfAll(former.slots, myself);
@@ -127,11 +138,7 @@ export class OwnRole {
     store.saveBinding();
     messenger.broadcastPong();
     manualFailover.reset();
-    // A listener may act on the event, so the new role must be on disk first.
-    store.whenBindingSaved(() => {
-      events.publish({ kind: 'promoted', ...promotion });
-      events.publishSwitch(former, myself);
-    });
+    
   }
 
   /** Makes this node a master that belongs to no shard of the cluster, for CLUSTER RESET. */
@@ -149,7 +156,8 @@ export class OwnRole {
   /** A durable group follows only its own masters, and the moves of one shard mean nothing in another one. */
   private forgetShard(): void {
     const { context, group, records, endedImports } = this.parts;
-    group.leave();
+    context.view.electsInShard = false;
+group.leave();
     records.clear();
     endedImports.clear();
     context.view.givenAway.clear();

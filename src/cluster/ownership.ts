@@ -1,6 +1,8 @@
 /**
  * Claims to slots, roles and configuration epochs, as other nodes send them in headers and UPDATEs, and their effect
  * on this node. The rules are in rules/slot-claims.ts and rules/demotion.ts.
+ *
+ * With shard elections a message changes neither this node's role nor its own slots (shard-elections/).
  */
 import { nextEpoch, type Epoch } from '../failover/epoch.js';
 import type { SlotDeletion } from '../engine/server/memory/slot-deletion.js';
@@ -25,6 +27,8 @@ import {
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet, type Slot } from './view/slots.js';
+import type { ShardEpoch } from './shard-elections/shard-epoch.js';
+import type { SlotDisputes } from './shard-elections/slot-disputes.js';
 
 export interface SlotOwnershipParts {
   readonly context: NodeContext;
@@ -37,6 +41,8 @@ export interface SlotOwnershipParts {
   readonly state: StateMonitor;
   readonly endedImports: EndedImports;
   readonly openSlots: OpenSlots;
+readonly disputes: SlotDisputes;
+readonly shardEpoch: ShardEpoch;
 }
 
 export class SlotOwnership {
@@ -71,7 +77,8 @@ export class SlotOwnership {
       this.makeMaster(sender, slots);
       return true;
     }
-    const master = view.find(masterId) ?? null;
+    if (view.electsInShard && sender === view.myself.master) return false;
+const master = view.find(masterId) ?? null;
     if (sender.isMaster) {
       const demotion = applyDemotion(view, sender, master, configEpoch, slots);
       if (demotion === 'stale') return false;
@@ -101,7 +108,7 @@ export class SlotOwnership {
     if (node !== view.myself) node.acceptsMigration = true;
     store.save();
     // A master that imports its first slot loses no slot to its successor, so no claim shows that it has been replaced.
-    if (former === null || former !== view.myMaster || former.slots.size > 0) return;
+    if (view.electsInShard || former === null || former !== view.myMaster || former.slots.size > 0) return;
     // A replica that was reset calls itself a master, too.
     const isSuccessor = openSlots.isImporting || new SlotSet(slots).size > 0;
     if (!isSuccessor || node.configEpoch <= former.configEpoch) return;
@@ -115,7 +122,7 @@ export class SlotOwnership {
   handleClaims(sender: KnownNode, header: MessageHeader): void {
     sender.lastClaims.set(header.slots);
     this.applyHeaderClaims(sender, header);
-    this.parts.leftOverSlots.handle(sender, header);
+    if (!this.parts.context.view.electsInShard) this.parts.leftOverSlots.handle(sender, header);
     // A new epoch comes after the sender's claims, because it would outrank them.
     this.endReopenedImports(sender, header);
   }
@@ -148,8 +155,8 @@ export class SlotOwnership {
     context.log.notice(
       `Node ${describeNode(sender)} has given up ${count} imported slots. Taking them again.`,
     );
-    this.bumpEpoch();
-    context.store.saveBinding();
+    this.raiseEpoch();
+context.store.saveBinding();
     messenger.broadcastPong();
   }
 
@@ -169,7 +176,9 @@ export class SlotOwnership {
   /** If another master has the same configuration epoch, one of the two takes a new one. */
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.parts.context;
-    if (!mustYieldEpoch(view, sender, header.configEpoch) || !this.takeNextEpoch()) return;
+    if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
+if (view.electsInShard) return this.parts.shardEpoch.raise();
+if (!this.takeNextEpoch()) return;
     log.verbose(
       `WARNING: configEpoch collision with node ${describeNode(sender)}. ` +
         `Updating my configEpoch to ${view.myself.configEpoch}`,
@@ -183,10 +192,11 @@ export class SlotOwnership {
     const owner = view.find(update.owner);
     if (owner === undefined) return;
     if (owner === view.myself) {
-      if (!this.parts.recalledSlots.accept(update)) log.notice('Discarding UPDATE message about myself.');
+      if (view.electsInShard || !this.parts.recalledSlots.accept(update)) log.notice('Discarding UPDATE message about myself.');
       return;
     }
-    if (owner.configEpoch >= update.configEpoch) return;
+    if (view.electsInShard) this.parts.disputes.noteClaim(owner, update.configEpoch, update.slots);
+if (owner.configEpoch >= update.configEpoch) return;
     owner.configEpoch = update.configEpoch;
     this.makeMaster(owner, update.slots);
     store.saveBinding();
@@ -196,7 +206,8 @@ export class SlotOwnership {
   private applyClaims(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
     const { context, events, role } = this.parts;
     const { view, store, log } = context;
-    const former = view.myMaster;
+    if (view.electsInShard) return this.applyAnnouncement(claimant, epoch, bitmap);
+const former = view.myMaster;
     const reopenedCount = this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
     // The claimant tells it again after a crash. A new epoch of the claimant, which it tells first, is binding.
@@ -216,7 +227,19 @@ export class SlotOwnership {
     if (!role.leaveDemotedMaster() && outcome.lost.length > 0) this.dropLost(outcome.lost);
   }
 
-  /**
+  /** With shard elections a claim only tells where to redirect clients. */
+private applyAnnouncement(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+const { context, events, disputes } = this.parts;
+const { view, store } = context;
+const { myself } = view;
+disputes.noteClaim(claimant, epoch, bitmap);
+if (claimant.shardId === myself.shardId && claimant !== myself.master) return;
+const outcome = applyClaims(view, claimant, epoch, new SlotSet(bitmap).difference(myself.slots).bitmap);
+if (outcome.rebound > 0) store.save('later');
+for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
+}
+
+/**
    * The node to follow when the master of this node's shard has lost its last slots to a claimant; null: none.
    * @param lostCount the number of these slots
    */
@@ -271,7 +294,13 @@ export class SlotOwnership {
     return view.myself.configEpoch;
   }
 
-  private takeNextEpoch(): boolean {
+  /** As {@link bumpEpoch}. With shard elections the epoch is committed first. */
+raiseEpoch(): void {
+if (this.parts.context.view.electsInShard) this.parts.shardEpoch.raise();
+else this.bumpEpoch();
+}
+
+private takeNextEpoch(): boolean {
     const { view, log } = this.parts.context;
     if (this.hasGranted()) return false;
     const epoch = nextEpoch(view.currentEpoch);

@@ -27,6 +27,7 @@ import type { SlotOwnership } from './ownership.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import type { Voter } from './voter.js';
+import type { ShardRole } from './shard-elections/shard-role.js';
 
 /** Limit of the remembered warnings. Further ones are not logged. */
 const MAX_WARNINGS = 1000;
@@ -41,6 +42,7 @@ export interface ReceiverParts {
   readonly membership: Membership;
   readonly ownership: SlotOwnership;
   readonly role: OwnRole;
+readonly shardRole: ShardRole;
   readonly manualFailover: ManualFailover;
   readonly search: NodeSearch;
   readonly state: StateMonitor;
@@ -203,7 +205,9 @@ export class Receiver {
       context.store.save();
     }
     if (body.type === 'ping' && link.direction === 'from') membership.updateAddress(node, link, header);
-    if (ownership.handleRole(node, header)) {
+    node.shardElections = header.shardElections;
+this.parts.shardRole.handleHeader(node);
+if (ownership.handleRole(node, header)) {
       ownership.handleClaims(node, header);
       ownership.resolveCollision(node, header);
     }
@@ -237,7 +241,7 @@ export class Receiver {
         return;
       case 'auth-req':
         // A majority holds this master to have failed, and may elect its replica while this master still serves.
-        if (sender.master === view.myself && !header.isForced) state.countAsCutOff();
+        if (sender.master === view.myself && !header.isForced && !view.electsInShard) state.countAsCutOff();
         voter.handleRequest(sender, header);
         candidate.handleRival(sender, header);
         return;

@@ -44,8 +44,11 @@ export class Standstill {
     });
   }
 
-  start(): void {
-    this.extendDeadline();
+  /** Starts or stops the timer. With shard elections the lease covers a standstill. */
+update(): void {
+if (this.context.view.electsInShard) return this.close();
+if (this.timer !== null) return;
+this.extendDeadline();
     this.timer = this.server.platform.timers.every(CHECK_INTERVAL_MS, () => {
       // This calls `onStandstill` if the deadline has passed.
       this.server.beginTurn();
@@ -55,6 +58,7 @@ export class Standstill {
 
   close(): void {
     this.timer?.cancel();
+this.timer = null;
     this.server.standstillAtMs = Infinity;
   }
 

@@ -1,11 +1,13 @@
 /** Keeps `cluster_state` up to date and logs its changes. The rules are in rules/serving-state.ts. */
 import type { NodeContext } from './node-context.js';
 import type { ServingState } from './rules/serving-state.js';
+import type { DurableGroup } from '../replication/group/durable-group.js';
 
 export class StateMonitor {
   constructor(
     private readonly context: NodeContext,
     private readonly serving: ServingState,
+private readonly group: DurableGroup,
   ) {}
 
   /** A replica may have replaced this master without its knowledge. */
@@ -20,6 +22,7 @@ export class StateMonitor {
     const wasServing = view.isServing;
     const againMs = this.serving.evaluate(view, nowMs, {
       requiresFullCoverage: values['cluster-require-full-coverage'],
+shardServes: this.shardServes,
       nodeTimeoutMs,
     });
     if (view.isServing !== wasServing) log.notice(`Cluster state changed: ${view.isServing ? 'ok' : 'fail'}`);
@@ -35,4 +38,18 @@ export class StateMonitor {
     if (view.isServing) log.notice('Cluster state changed: fail');
     this.serving.countAsCutOff(view, nowMs);
   }
+
+/** With shard elections the lease protects each reply, so the other masters do not matter. */
+private get shardServes(): boolean | undefined {
+const { view, values } = this.context;
+const { myself } = view;
+if (!view.electsInShard) {
+const isSpare = myself.isMaster && myself.slots.size + myself.replicas.size === 0;
+return values['cluster-shard-elections'] && isSpare ? true : undefined;
+}
+const { stateName } = this.group;
+// A replica that has lost its master goes on redirecting clients, unless it is cut off from most masters too.
+if (!myself.isMaster) return stateName === 'following' ? true : undefined;
+return stateName !== 'not-leading' || view.isPausedForFailover;
+}
 }

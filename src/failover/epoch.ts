@@ -37,3 +37,7 @@ export function toEpoch(value: bigint | number): Epoch {
 export function nextEpoch(epoch: Epoch): Epoch | null {
   return epoch === LAST_EPOCH ? null : ((epoch + 1n) as Epoch);
 }
+
+export function laterEpoch(a: Epoch, b: Epoch): Epoch {
+  return a > b ? a : b;
+}

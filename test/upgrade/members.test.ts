@@ -25,6 +25,10 @@ function untilVotersAreDeclared(group: MixedGroup): void {
   group.until(() => voters().length === hosts.length);
 }
 
+function electingHosts({ hosts, current }: MixedGroup): string[] {
+return hosts.filter((host) => current.machines.has(host) && current.serverOf(host)?.cluster?.view.electsInShard === true);
+}
+
 function survivesItsMaster(group: MixedGroup): void {
   const { master } = group;
   group.worldOf(master).kill(master);
@@ -183,7 +187,18 @@ test('a cluster is upgraded, although a master fails meanwhile', () => {
   survivesItsMaster(group);
   group.start(master, group.worldOf(master));
   group.untilReady();
-  for (const host of 'gcdh') group.restart(host);
-  untilVotersAreDeclared(group);
-  survivesItsMaster(group);
+  expect(electingHosts(group)).toEqual([]);
+for (const host of 'gcdh') group.restart(host); untilVotersAreDeclared(group);
+group.until(() => electingHosts(group).length === group.hosts.length);
+for (const host of group.current.masters) group.current.kill(host);
+group.expectAllWrites(); });
+
+test('an upgraded cluster elects with votes again when members go back', () => {
+const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
+for (const host of group.hosts) group.restart(host);
+group.until(() => electingHosts(group).length === group.hosts.length);
+const { master } = group;
+for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
+expect(electingHosts(group)).toEqual([]);
+survivesItsMaster(group);
 });

@@ -47,7 +47,7 @@ export const GossipAt = {
 
 export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 
-export const OwnFlag = { preferredZone: 1, cannotWrite: 2 } as const;
+export const OwnFlag = { preferredZone: 1, cannotWrite: 2, shardElections: 4, leadsShard: 8 } as const;
 /** The upper bits of the same byte are the handicap. */
 export const HANDICAP_SHIFT = 4;
 

@@ -3,6 +3,7 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
+import type { ShardElections } from '../view/node.js';
 
 /** Names of the message types by their number on the wire. */
 export const MESSAGE_TYPES = [
@@ -69,6 +70,7 @@ export interface MessageHeader {
   readonly handicap: number;
   /** The sender refuses writes, because its disk does not take them, or its durable shard does not confirm them. */
   readonly cannotWrite: boolean;
+readonly shardElections: ShardElections;
   /** The sender understands ping extensions. */
   readonly knowsExtensions: boolean;
 }

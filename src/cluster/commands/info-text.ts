@@ -2,7 +2,7 @@
  * The text of CLUSTER INFO.
  *
  * Reference: the CLUSTER commands of Redis 7.2. The last line, `cluster_not_failing_over_reason`, is not in Redis,
- * which only logs why a replica does not start an election.
+ * which only logs why a replica does not start an election. Nor is `cluster_shard_elections`.
  */
 import { InfoWriter } from '../../engine/server/info.js';
 import type { ClusterActions } from '../cluster-actions.js';
@@ -24,7 +24,8 @@ export function clusterInfo(actions: ClusterActions): string {
   writeCounts(info, 'sent', messageCounts.sent);
   writeCounts(info, 'received', messageCounts.received);
   info.field('total_cluster_links_buffer_limit_exceeded', actions.linksOverLimit);
-  const reason = actions.reasonNotFailingOver;
+  if (view.electsInShard) info.field('cluster_shard_elections', 1);
+const reason = actions.reasonNotFailingOver;
   if (reason !== null) info.field('cluster_not_failing_over_reason', reason);
   return info.toString();
 }

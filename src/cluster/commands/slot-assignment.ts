@@ -8,7 +8,7 @@ import {
   slotArgument,
   subcommand,
   type SubcommandContext,
-  type ClusterSubcommand,
+  whenCommitted, type ClusterSubcommand,
 } from './subcommand.js';
 
 type Change = 'add' | 'delete';
@@ -134,7 +134,7 @@ function change(
   }
   if (what === 'add') actions.assignSlots(slots, view.myself);
   else actions.unassignSlots(slots);
-  client.reply.ok();
+  whenCommitted(client, context, () => client.reply.ok());
 }
 
 function problemWith({ view }: ClusterActions, what: Change, slots: readonly Slot[]): string | null {

@@ -6,7 +6,7 @@ import { parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-parts.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
-import { parseRanges } from '../view/slot-ranges.js';
+import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import {
   ADMIN_FLAGS,
@@ -14,7 +14,7 @@ import {
   nodeArgument,
   slotArgument,
   subcommand,
-  whenConfirmed,
+  whenCommitted, whenConfirmed,
   type ClusterSubcommand,
   type SubcommandContext,
 } from './subcommand.js';
@@ -181,6 +181,7 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
  * - `PREPARE`: the source has paused writes. Replies with the greatest known epoch.
  * - `TAKE epoch`: the slots are granted. Replies OK when this node has taken them.
  * - `OUTCOME name range ...`: replies with the epoch of this node's claim if it has the slots, otherwise with nil.
+ * - `HELD range ...`: replies with this node's epoch and those of the slots that it holds (shard-elections/slot-disputes.ts).
  */
 function importSlots(client: Client, args: readonly string[], context: SubcommandContext): void {
   const { actions } = context;
@@ -196,7 +197,8 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     else reply.error(SYNTAX_ERROR);
     return;
   }
-  const isBegin = action === 'begin';
+  if (action === 'held') return replyHeld(client, args, context);
+const isBegin = action === 'begin';
   const slots = parseRanges(args.slice(isBegin ? 5 : 4).join(' '));
   if (slots === null || (!isBegin && action !== 'outcome') || !/^[0-9a-f]{40}$/.test(args[3] ?? '')) {
     reply.error(SYNTAX_ERROR);
@@ -204,7 +206,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
   }
   if (!isBegin) {
     if (!actions.view.myself.isMaster) reply.error('ERR This node is not a master');
-    else if (imports.outcomeOf(args[3], slots)) reply.bulk(String(actions.view.myself.configEpoch));
+    else if (imports.outcomeOf(args[3], slots)) whenCommitted(client, context, () => reply.bulk(String(actions.view.myself.configEpoch)));
     // No successor of this master may take the slots after this answer.
     else whenConfirmed(client, context, () => reply.nullBulk());
     return;
@@ -217,4 +219,14 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
   // The reply to this command is the last one of the usual kind.
   reply.ok();
   imports.begin(client, args[3], args[4], slots);
+}
+
+function replyHeld(client: Client, args: readonly string[], context: SubcommandContext): void {
+const { view, disputes } = context.actions;
+const slots = parseRanges(args.slice(3).join(' '));
+if (slots === null) return client.reply.error(SYNTAX_ERROR);
+if (!view.myself.isMaster) return client.reply.error('ERR This node is not a master');
+// The confirmation covers only the slots that are held before it.
+const held = disputes.heldAmong(slots);
+whenConfirmed(client, context, () => client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(disputes.heldAmong(held))}`));
 }

@@ -81,6 +81,12 @@ export function whenConfirmed(client: Client, context: SubcommandContext, reply:
   blocking.block(client, timeoutMs, () => client.reply.error(NOT_CONFIRMED), cancel);
 }
 
+/** As {@link whenConfirmed}, for a reply about the ownership of slots. That is in the records only with shard elections. */
+export function whenCommitted(client: Client, context: SubcommandContext, reply: () => void): void {
+if (context.actions.view.electsInShard) whenConfirmed(client, context, reply);
+else reply();
+}
+
 /** Parses a slot; null after an error. */
 export function slotArgument(client: Client, text: string): Slot | null {
   const slot = parseInteger(text);

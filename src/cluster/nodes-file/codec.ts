@@ -26,6 +26,8 @@ const FIELDS_BEFORE_SLOTS = 8;
 const DATASET_SHARD = 'datasetShard';
 /** Not in Redis: see {@link ClusterView.givenAway}. The value is ranges with commas between them. */
 const GIVEN_AWAY = 'givenAway';
+/** Not in Redis: see {@link ClusterView.electsInShard}. */
+const SHARD_ELECTIONS = 'shardElections';
 
 /** Valkey's fields after the address. They are skipped, because each node announces them again on the bus. */
 const ANNOUNCED_AGAIN = [
@@ -52,7 +54,8 @@ export function formatNodesFile(view: ClusterView): string {
   const dataset = view.datasetShardId === null ? '' : ` ${DATASET_SHARD} ${view.datasetShardId}`;
   const given =
     view.givenAway.size === 0 ? '' : ` ${GIVEN_AWAY} ${formatRanges(view.givenAway).replaceAll(' ', ',')}`;
-  return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}\n`;
+  const elections = view.electsInShard ? ` ${SHARD_ELECTIONS} 1` : '';
+return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}${elections}\n`;
 }
 
 /** The text after the address: the host name and the auxiliary fields of 7.2. */
@@ -102,7 +105,8 @@ function readVariables(view: ClusterView, line: string): void {
       if (!ID.test(value)) throw new CorruptNodesFile(line);
       view.datasetShardId = value;
     }
-    if (name === GIVEN_AWAY) {
+    if (name === SHARD_ELECTIONS) view.electsInShard = value === '1';
+if (name === GIVEN_AWAY) {
       const slots = parseRanges(value.replaceAll(',', ' '));
       if (slots === null) throw new CorruptNodesFile(line);
       view.givenAway.addAll(slots.difference(view.myMaster?.slots ?? view.myself.slots));

@@ -16,6 +16,8 @@ const LONGEST_REJOIN_MS = 5000;
 export interface ServingRules {
   readonly requiresFullCoverage: boolean;
   readonly nodeTimeoutMs: number;
+/** Whether this node's own shard lets it serve. Without it the majority of the masters decides. */
+readonly shardServes?: boolean;
 }
 
 export class ServingState {
@@ -49,7 +51,13 @@ export class ServingState {
     this.firstLookMs ??= nowMs;
     const masters = countMasters(view);
     view.size = masters.count;
-    const isMaster = view.myself.isMaster;
+    const isCovered = !rules.requiresFullCoverage || masters.covered === SLOT_COUNT;
+if (rules.shardServes !== undefined) {
+this.isCutOff = false;
+view.isServing = rules.shardServes && isCovered && view.size > 0;
+return null;
+}
+const isMaster = view.myself.isMaster;
     const graceEndMs = this.isNew ? -Infinity : this.firstLookMs + START_GRACE_MS;
     if (isMaster && !view.isServing && nowMs < graceEndMs) return graceEndMs;
     const isInMinority = masters.alive < majorityOf(view.size);
@@ -57,7 +65,7 @@ export class ServingState {
     const isCutOff = isInMinority && view.size > 0;
     if (isCutOff || this.isCutOff) this.cutOffMs = nowMs;
     this.isCutOff = isCutOff;
-    const works = !isInMinority && (!rules.requiresFullCoverage || masters.covered === SLOT_COUNT);
+    const works = !isInMinority && isCovered;
     if (!works || view.isServing || !isMaster) {
       view.isServing = works;
       return null;

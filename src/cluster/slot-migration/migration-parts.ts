@@ -12,6 +12,8 @@ import type { SlotOwnership } from '../ownership.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { ExportState } from './export-state.js';
 import type { ImportState } from './import-state.js';
+import type { CommittedSlots } from '../shard-elections/committed-slots.js';
+import type { SlotDisputes } from '../shard-elections/slot-disputes.js';
 
 export interface MigrationParts {
   readonly server: Server;
@@ -20,6 +22,8 @@ export interface MigrationParts {
   readonly records: MoveRecords;
   readonly confirmation: GroupConfirmation;
   readonly openSlots: OpenSlots;
+readonly committedSlots: CommittedSlots;
+readonly disputes: SlotDisputes;
   readonly context: NodeContext;
   readonly messenger: Messenger;
   readonly ownership: SlotOwnership;

@@ -3,12 +3,12 @@
  * is the target, or the replica that has replaced it.
  */
 import type { KnownNode } from '../view/node.js';
-import type { Epoch } from '../../failover/epoch.js';
+import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import { mayKeepSlots } from './export-state.js';
 import { grantLimitMs } from './import-state.js';
 import type { MigrationParts } from './migration-parts.js';
-import { OutcomeQuestion } from './outcome-question.js';
+import { SlotQuestion } from './slot-question.js';
 
 export interface OutcomeListener {
   /** This node has the slots with this configuration epoch. */
@@ -19,12 +19,15 @@ export interface OutcomeListener {
 
 export class OutcomeSearch {
   private readonly grantedMs: number;
-  private question: OutcomeQuestion | null = null;
+private readonly denyingShards = new Set<string>();
+private isHurried = false;
+  private question: SlotQuestion | null = null;
 
   constructor(
     private readonly parts: MigrationParts,
     private readonly entry: { readonly name: string; readonly ranges: string },
-    private readonly target: KnownNode,
+    /** Undefined if that node has been forgotten. */
+private readonly target: KnownNode | undefined,
     private readonly listener: OutcomeListener,
   ) {
     this.grantedMs = parts.context.nowMs;
@@ -32,13 +35,14 @@ export class OutcomeSearch {
 
   /** Called ten times a second. */
   tick(): void {
-    const { server, context, replication } = this.parts;
+    const { context, replication } = this.parts;
     const { view, nowMs, nodeTimeoutMs } = context;
-    const { target, entry, listener } = this;
+    const { target, listener } = this;
     const elapsedMs = nowMs - this.grantedMs;
     // After this time the target cannot take the slots any more. The clocks of two nodes may differ a little in speed.
     const limitMs = 2 * grantLimitMs(nodeTimeoutMs);
-    if (elapsedMs < limitMs || this.question !== null) return;
+    if ((elapsedMs < limitMs && !this.isHurried) || this.question !== null) return;
+if (target === undefined || (view.electsInShard && view.find(target.id) !== target)) return this.askAllShards();
     const successor = shardMasterOf(view, target);
     const isMember = view.find(target.id) === target;
     const mayKeep = mayKeepSlots({
@@ -56,10 +60,32 @@ export class OutcomeSearch {
     // The target has become a replica in this shard, which it does only without slots.
     if (successor === view.myself) return listener.onNotTaken('the target has not taken the slots');
     if (!successor.isMaster || successor.health === 'failed') return;
-    this.question = new OutcomeQuestion(server, successor, entry, (outcome) => {
+    this.ask(successor, () => listener.onNotTaken('the target has not taken the slots'));
+  }
+
+  /** No reply to the grant can come any more. A question ends the import, so a shard that always asks need not wait for the time limit. */
+  hurry(): void {
+    this.isHurried = this.parts.context.view.electsInShard;
+  }
+
+  /** The target's node was forgotten, but its shard may have the slots. */
+  private askAllShards(): void {
+    const { view } = this.parts.context;
+    const next = [...view.nodes].find(
+      ({ shardId, slots, replicas }) =>
+        slots.size + replicas.size > 0 && shardId !== view.myself.shardId && !this.denyingShards.has(shardId),
+    );
+    if (next === undefined) this.listener.onNotTaken('no shard has taken the slots');
+    else this.ask(shardMasterOf(view, next), () => this.denyingShards.add(next.shardId));
+  }
+
+  private ask(node: KnownNode, onDenied: () => void): void {
+    const { name, ranges } = this.entry;
+    this.question = new SlotQuestion(this.parts.server, node, ['OUTCOME', name, ...ranges.split(' ')], (reply) => {
       this.question = null;
-      if (outcome === 'none') listener.onNotTaken('the target has not taken the slots');
-      else if (outcome !== null) listener.onTaken(successor, outcome);
+      const epoch = typeof reply === 'string' ? parseEpoch(reply) : null;
+      if (reply === null) onDenied();
+      else if (epoch !== null) this.listener.onTaken(node, epoch);
     });
   }
 

@@ -24,11 +24,16 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
   /** Only for an inherited grant. */
   private inherited: { readonly slots: SlotSet; readonly search: OutcomeSearch } | null = null;
 
-  constructor(private readonly parts: MigrationParts) {
+  /** @param onLeft the target has taken the slots of an inherited grant */
+constructor(private readonly parts: MigrationParts, private readonly onLeft: (grant: Grant, slots: SlotSet) => void) {
     parts.records.add(this);
   }
 
-  get isInherited(): boolean {
+  get slots(): SlotSet {
+return parseRanges(this.grant?.ranges ?? '') ?? new SlotSet();
+}
+
+get isInherited(): boolean {
     return this.inherited !== null;
   }
 
@@ -69,12 +74,13 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
     const { grant, parts } = this;
     const { view, log } = parts.context;
     if (grant === null) return;
-    const slots = (parseRanges(grant.ranges) ?? new SlotSet()).intersection(view.myself.slots);
+    const slots = this.slots.intersection(view.myself.slots);
     const target = view.find(toNodeId(grant.targetId));
-    if (target === undefined || slots.size === 0) return this.settle();
+    if ((target === undefined && !view.electsInShard) || slots.size === 0) return this.settle();
     log.warning(`Slots ${grant.ranges} were granted to ${grant.targetId}. Asking whether it has them.`);
     view.slotsInDoubt = slots;
     this.inherited = { slots, search: new OutcomeSearch(parts, grant, target, this) };
+this.inherited.search.hurry();
   }
 
   /** Called ten times a second. */
@@ -94,8 +100,10 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
   }
 
   onTaken(owner: KnownNode): void {
-    if (this.inherited === null) return;
-    this.parts.ownership.giveUp(this.inherited.slots, owner);
+    const { inherited, grant } = this;
+if (inherited === null || grant === null) return;
+this.parts.ownership.giveUp(inherited.slots, owner);
+this.onLeft(grant, inherited.slots);
     this.parts.scheduler.wake();
     this.settle();
   }

@@ -142,7 +142,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** The target has the slots. Its claim may still be on the way over the bus. */
   onTaken(owner: KnownNode, epoch: Epoch): void {
-    const { ownership, scheduler } = this.parts;
+    const { context, ownership, scheduler } = this.parts;
+if (context.view.electsInShard) ownership.giveUp(this.slots, owner);
     const slots = owner.slots.copy();
     slots.addAll(this.slots);
     ownership.handleUpdate({ type: 'update', owner: owner.id, configEpoch: epoch, slots: slots.bitmap });
@@ -155,7 +156,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     // That epoch could also outbid the replica that is replacing this master. The search goes on meanwhile.
     if (!this.parts.replication.group.isLeading) return;
     this.handle('not-taken', reason);
-    this.parts.ownership.bumpEpoch();
+    this.parts.ownership.raiseEpoch();
     this.parts.scheduler.wake();
   }
 
@@ -198,6 +199,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
         this.askProgress();
         return;
       case 'ask-outcome':
+this.search?.hurry();
         context.log.warning(
           'The connection broke after slots were granted. Asking whether the target has them.',
         );

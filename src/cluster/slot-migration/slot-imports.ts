@@ -26,6 +26,8 @@ interface SlotImport {
   readonly errorsBefore: number;
   state: ImportState;
   preparedMs: number;
+/** The durable group has confirmed the record that this node takes the slots. */
+isConfirmed: boolean;
   /** The replicas should have the stream up to here before this node takes the slots. */
   offset: number;
 }
@@ -98,7 +100,8 @@ export class SlotImports {
       dataset: server.keyspace.databases[0].table,
       errorsBefore: client.reply.errorCount,
       state: 'receiving-snapshot',
-      preparedMs: 0,
+isConfirmed: false,
+preparedMs: 0,
       offset: 0,
     });
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
@@ -142,6 +145,7 @@ export class SlotImports {
     server.propagation.endUnit(true);
     found.offset = replication.history.offset;
     replication.turnEnd.requestAcks();
+this.parts.confirmation.after(() => (found.isConfirmed = true));
   }
 
   /**
@@ -164,9 +168,9 @@ export class SlotImports {
     if (this.areReplicasTold(taking) && !this.wouldTakeBack(taking)) this.claim(taking);
   }
 
-  private areReplicasTold({ offset, preparedMs }: SlotImport): boolean {
+  private areReplicasTold({ offset, preparedMs, isConfirmed }: SlotImport): boolean {
     const { context, confirmation, replication } = this.parts;
-    if (confirmation.isNeeded) return confirmation.hasReached(offset);
+    if (confirmation.isNeeded) return isConfirmed && confirmation.hasReached(offset);
     const isMissing = replication.replicas.list.some(
       ({ isOnline, isLegacy, ackOffset }) => isOnline && !isLegacy && ackOffset < offset,
     );
@@ -199,7 +203,9 @@ export class SlotImports {
     const found = this.imports.get(name);
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
-    const { endedImports } = this.parts.ownership;
+    if (this.parts.committedSlots.hasTaken(name)) return true;
+if (view.electsInShard) return this.parts.disputes.heldAmong(slots).size > 0;
+const { endedImports } = this.parts.ownership;
     // The source's successor may have outbid this node.
     return slots.difference(view.myself.slots).isSubsetOf(endedImports.among(slots));
   }
@@ -226,7 +232,8 @@ export class SlotImports {
       if (source !== null) ownership.endedImports.add(share, source);
     view.setOwnerOfAll(mark.slots, myself);
     for (const slot of mark.slots) view.takenAtEpoch.set(slot, myself.configEpoch);
-    openSlots.record();
+    this.parts.committedSlots.noteTaken(mark.name, mark.owner);
+openSlots.record();
     this.change(taken, 'success');
     this.foreignKeys.marks.reveal(mark);
     store.saveBinding();
@@ -242,7 +249,9 @@ export class SlotImports {
   }
 
   private refuse(refused: SlotImport, reason: string): void {
-    refused.input.answer((reply) => reply.error(`ERR ${reason}`));
+    // A successor takes the slots unless the revocation is committed. This error makes the source ask for the outcome.
+const isOpen = this.parts.context.view.electsInShard && refused.mark.epoch !== null;
+refused.input.answer((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} ${reason}`));
     this.abort(refused, reason);
   }
 
@@ -277,7 +286,8 @@ export class SlotImports {
     return refusalToTake({
       state: found.state,
       elapsedMs: nowMs - found.preparedMs,
-      limitMs: grantLimitMs(nodeTimeoutMs),
+      // A durable source never takes its slots back without asking.
+limitMs: view.electsInShard ? Infinity : grantLimitMs(nodeTimeoutMs),
       isMaster: view.myself.isMaster && server.role === 'master',
       isServing: view.isServing,
       isSourceOwner: this.isSourceOwner(found),

@@ -8,7 +8,7 @@ import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot, SlotSet } from '../view/slots.js';
 import type { MigrationEntry, MigrationParts } from './migration-parts.js';
-import { RecordedGrant } from './recorded-grant.js';
+import { RecordedGrant, type Grant } from './recorded-grant.js';
 import { SlotExport } from './slot-export.js';
 import { SlotImports } from './slot-imports.js';
 import { formatRanges } from '../view/slot-ranges.js';
@@ -29,7 +29,8 @@ export class SlotMigrations {
 
   constructor(private readonly parts: MigrationParts) {
     const { server } = parts;
-    this.grant = new RecordedGrant(parts);
+    this.grant = new RecordedGrant(parts, (grant, slots) => this.dropLeft(grant, slots));
+parts.disputes.grantedSlots = () => this.grant.slots;
     this.imports = new SlotImports(
       parts,
       (entry) => this.add(entry),
@@ -72,6 +73,7 @@ export class SlotMigrations {
     const { foreignKeys } = this.imports;
     records.takeLoaded();
     if (!context.view.myself.isMaster) return;
+if (context.view.electsInShard) foreignKeys.claimTaken();
     foreignKeys.keepUnexplained();
     openSlots.start();
     this.grant.inherit();
@@ -180,14 +182,16 @@ export class SlotMigrations {
     const { entry, slots } = job;
     const isFirst = this.exports[0] === job;
     this.exports.splice(this.exports.indexOf(job), 1);
-    if (job.state === 'success' && this.parts.context.view.myself.isMaster) {
-      const { foreignKeys } = this.imports;
-      foreignKeys.drop(foreignKeys.mark('left', entry.name, entry.targetId, slots));
-    }
+    if (job.state === 'success' && this.parts.context.view.myself.isMaster) this.dropLeft(entry, slots);
     if (isFirst) this.exports[0]?.begin();
   }
 
-  private add(entry: MigrationEntry): void {
+  private dropLeft({ name, targetId }: Grant, slots: SlotSet): void {
+const { foreignKeys } = this.imports;
+foreignKeys.drop(foreignKeys.mark('left', name, targetId, slots));
+}
+
+private add(entry: MigrationEntry): void {
     this.entries.unshift(entry);
     if (this.entries.length <= MAX_ENDED) return;
     const isOver = ({ state }: MigrationEntry): boolean =>

@@ -54,7 +54,9 @@ export class ClusterView {
    * and has not synchronised with it yet. Null: the dataset is from the node's own shard.
    */
   datasetShardId: string | null = null;
-  /** This master has paused writes for a manual failover, so that its offset does not change. */
+  /** This node's shard elects by itself, and its slots are part of its replicated data (shard-elections/). */
+electsInShard = false;
+/** This master has paused writes for a manual failover, so that its offset does not change. */
   isPausedForFailover = false;
   /** `cluster_size`: masters with at least one slot, as counted by the last evaluation of the state. */
   size = 0;
@@ -92,13 +94,18 @@ export class ClusterView {
 
   /** Changes with the state of the cluster, and with the role, health, link or number of slots of a node. */
   get fingerprint(): string {
-    let text = String(this.serving);
+    let text = `${this.serving} ${this.electsInShard}`;
     for (const { id, membership, master, health, hasNoAddress, isLinked, slots } of this.nodes)
       text += ` ${id} ${membership} ${master?.id} ${health} ${hasNoAddress} ${isLinked} ${slots.size}`;
     return text;
   }
 
-  get nodeCount(): number {
+  /** Each slot has an owner that still claims it. */
+get areAllSlotsClaimed(): boolean {
+return this.unassigned.size + this.unclaimed.size === 0;
+}
+
+get nodeCount(): number {
     return this.nodesById.size;
   }
 

@@ -15,6 +15,9 @@ export type HealthState = 'alive' | 'suspected' | 'failed';
 /** `handshake`: only the address is known. `member`: the id is known, too. `probe`: see node-search.ts. */
 export type MembershipState = 'handshake' | 'member' | 'probe';
 
+/** Whether a node has `cluster-shard-elections`. `leading`: it leads a shard that elects by itself. */
+export type ShardElections = 'unsupported' | 'supported' | 'leading';
+
 /** The master and the offset in a node's last message as a replica. */
 export interface ReplicaReport {
   readonly masterId: NodeId;
@@ -54,6 +57,8 @@ export class KnownNode {
   isInPreferredZone = false;
   /** Its `durable-handicap`. */
   handicap = 0;
+/** From its last message; null before the first one. */
+shardElections: ShardElections | null = null;
   /** Since when it has said that its disk does not take writes; 0: it does. */
   unwritableSinceMs = 0;
   /** Its last message said that it waits for a replica to take over. */

@@ -54,6 +54,8 @@ const SETTINGS = [
   'no-appendfsync-on-rewrite',
 ] as const;
 
+/** Cluster nodes ignore `replica-priority`, and all have its default. */
+const NODE_PRIORITY = 100;
 const NO_REQUIREMENTS: readonly Requirement[] = [];
 
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
@@ -63,6 +65,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   shardAddresses: () => readonly MemberAddress[] = () => [];
   isOnlyClusterNode: () => boolean = () => false;
   lacksMasters: () => boolean = () => false;
+electsInShard: () => boolean = () => false;
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
@@ -105,7 +108,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   get configuredPriority(): number {
-    return this.context.server.config.values['replica-priority'];
+    const { values } = this.context.server.config;
+if (!this.electsInShard()) return values['replica-priority'];
+return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
   }
 
   get isEnabled(): boolean {
@@ -159,7 +164,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   get sendsHeartbeats(): boolean {
-    return this.machine.leader !== null && this.context.server.config.values['durable-election-timeout'] > 0;
+    return this.machine.leader !== null && (this.electsInShard() || this.context.server.config.values['durable-election-timeout'] > 0);
   }
 
   /** This master leads other members, so its log must know its place in their history. */
@@ -229,7 +234,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       lacking,
       lacksMasters: facts.hasLostMaster && this.lacksMasters(),
       hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
-      mayCampaign: this.configuredPriority !== 0 || this.context.server.mode !== 'standalone',
+      mayCampaign: this.configuredPriority !== 0 || (facts.isClusterNode && !facts.electsInShard),
     });
   }
 
@@ -602,6 +607,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),
+electsInShard: this.electsInShard(),
     });
   }
 

@@ -6,6 +6,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { MasterLink } from '../replica/master-link.js';
+import { RESPONSE_MS } from '../../failover/durable/times.js';
 
 export interface FactSources {
   readonly server: Server;
@@ -35,7 +36,7 @@ export function readFacts(
     | 'machineSilentInMs'
     | 'hasLostMaster'
     | 'shardAddresses'
-    | 'isOnlyClusterNode'
+    | 'isOnlyClusterNode' | 'electsInShard'
     | 'log'
     | 'stop'
   >,
@@ -71,9 +72,9 @@ export function readFacts(
     usualFsyncMs: server.logStall.usualFsyncMs(nowMs),
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
-    isInPreferredZone: zone !== '' && zone === values['durable-preferred-zone'],
+    isInPreferredZone: zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
     handicap: values['durable-handicap'],
-    electionTimeoutMs: values['durable-election-timeout'],
+    electionTimeoutMs: own.electsInShard ? Math.max(values['cluster-node-timeout'], RESPONSE_MS) : values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],

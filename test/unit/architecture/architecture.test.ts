@@ -77,7 +77,7 @@ describe('the source tree', () => {
   it('leaves the kind of a durable group to its policies', () => {
     const folder = join(SOURCE, 'failover', 'durable');
     const kind =
-      /\b(electionTimeoutMs|isClusterNode|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
+      /\b(electionTimeoutMs|isClusterNode|electsInShard|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
     // steps.ts declares the facts that the policies read.
     const core = readdirSync(folder).filter((name) => name.endsWith('.ts') && name !== 'steps.ts');
     expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);

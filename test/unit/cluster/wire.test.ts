@@ -30,6 +30,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     handicap: 0,
     isInPreferredZone: false,
     cannotWrite: false,
+shardElections: 'unsupported',
     isPaused: false,
     isForced: false,
     knowsExtensions: false,

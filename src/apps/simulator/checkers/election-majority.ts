@@ -1,11 +1,12 @@
 /**
  * No node leads without votes. A sentinel needs a majority of all sentinels and at least the quorum. A cluster replica
- * needs a majority of the masters that have slots.
+ * needs a majority of the masters that have slots, unless its shard elects by itself.
  *
  * The count uses the events of voters and of candidates that received votes, never the winner's own count.
  */
 import type { Scene } from '../run/scene.js';
 import { voterOf } from './voters.js';
+import { electsInShard } from '../run/leadership.js';
 
 export function checkElectionMajority(scene: Scene): void {
   const voters = new Map<string, Set<string>>();
@@ -25,6 +26,7 @@ export function checkElectionMajority(scene: Scene): void {
       electionOf(event.master.name, event.candidate, event.votedEpoch).add(voterOf(scene, member, event));
     if (event.kind !== 'elected' || plan.kind === 'replication' || !scene.isBuilt) return;
     if (event.forced && plan.kind === 'sentinel') return;
+if (electsInShard(scene, member)) return;
     const votes = electionOf(event.master.name, event.node, event.electedEpoch).size;
     const electorate = plan.kind === 'sentinel' ? plan.topology.sentinels : plan.topology.masters;
     const majority = Math.floor(electorate / 2) + 1;

@@ -56,6 +56,7 @@ import { checkWholeSlots } from './whole-slots.js';
 import { checkWorkingMaster } from './working-master.js';
 import { checkWritableSuccessor } from './writable-successor.js';
 import { checkAvailability } from './availability.js';
+import { checkOneServingShard } from './one-serving-shard.js';
 
 export function installCheckers(scene: Scene): void {
   checkOneVotePerEpoch(scene);
@@ -73,6 +74,7 @@ export function installCheckers(scene: Scene): void {
   checkBestPlaced(scene);
   checkConfigEpochs(scene);
   checkSlotOwners(scene);
+checkOneServingShard(scene);
   checkShardData(scene);
   checkOwnMaster(scene);
   checkHandOver(scene);

@@ -1,11 +1,14 @@
 /**
- * An epoch has at most one leader: one for each master that sentinels monitor, one in a whole cluster.
+ * An epoch has at most one leader: one for each master that sentinels monitor, one in a whole cluster, or one in each shard
+ * that elects by itself.
  *
  * A failover that an operator forces on a sentinel takes its epoch without votes, as in Redis Sentinel. The rule does
  * not hold there.
  */
 import type { Scene } from '../run/scene.js';
 import { losesVotes } from './voters.js';
+import { groupOf } from '../plan/server-names.js';
+import { electsInShard } from '../run/leadership.js';
 
 export function checkOneLeaderPerEpoch(scene: Scene): void {
   if (losesVotes(scene.plan)) return;
@@ -17,7 +20,8 @@ export function checkOneLeaderPerEpoch(scene: Scene): void {
     scene.on('files-lost', (_name, which) => which === 'all' && leaders.clear());
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'elected' || !scene.isBuilt || (event.forced && !isCluster)) return;
-    const subject = isCluster ? 'cluster' : event.master.name;
+    const electorate = electsInShard(scene, member) ? groupOf(member.name) : 'cluster';
+const subject = isCluster ? electorate : event.master.name;
     const election = `${subject}/${event.electedEpoch}`;
     const former = leaders.get(election);
     leaders.set(election, event.node);

@@ -3,12 +3,14 @@
  *
  * The source still has the keys at that moment, and its clients wait. Keys that expire are left out, because the clocks of
  * the nodes differ. The source's own epoch stays below the one that it has granted, or it would take the slots back.
+ * With shard elections an epoch takes no slots, and one-serving-shard.ts judges the owners.
  */
 import { digestOfEntry } from '../../../engine/commands/debug/digest.js';
 import { parseRanges } from '../../../cluster/view/slot-ranges.js';
 import type { DataService } from '../../../instance/launch/data-server.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { electsInShard } from '../run/leadership.js';
 
 export function checkWholeSlots(scene: Scene): void {
   if (scene.plan.kind !== 'cluster') return;
@@ -16,7 +18,7 @@ export function checkWholeSlots(scene: Scene): void {
   scene.on('turn', (member, service) => {
     const migrations = service.cluster?.actions.slotMigrations;
     if (migrations === undefined) return;
-    checkGrant(scene, member, service);
+    if (!electsInShard(scene, member)) checkGrant(scene, member, service);
     for (const { name, operation, state, sourceId, ranges } of migrations.list) {
       if (operation !== 'IMPORT' || state !== 'success' || checked.has(name)) continue;
       checked.add(name);

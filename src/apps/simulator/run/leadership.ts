@@ -59,6 +59,11 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
   return record?.former === null && record.members.some(({ id }) => id === group.memberId);
 }
 
+/** Whether the plan lets the node's shard elect by itself, and the shard has begun to. */
+export function electsInShard({ plan }: Scene, { dataService }: SimulatedMember): boolean {
+return plan.hasShardElections === true && dataService?.cluster?.view.electsInShard === true;
+}
+
 function isPlain({ dataService }: SimulatedMember): boolean {
   return dataService?.replication.group.isEnabled === false;
 }

@@ -34,7 +34,7 @@ export class ServedGroup {
   writers: readonly string[] = [];
   localClients: readonly LocalClient[] = [];
   private group: readonly WatchedMachine[] = [];
-  /** The other shards of a cluster, which have to vote. */
+  /** The other shards of a cluster. The clients' shard must serve without them. */
   private bystanders: readonly WatchedMachine[] = [];
   /** A member that is away for this time no longer counts. */
   private readonly awayMs: number;
@@ -176,16 +176,16 @@ export class ServedGroup {
     return ['', ...lines].join('\n  ');
   }
 
-  /** All sets of working members that reach each other, the other shards and a client. */
+  /** All sets of working members that reach each other and a client. */
   private findCliques(): WatchedMachine[][] {
     const works = (each: WatchedMachine): boolean =>
       each.isUp && (this.nameOutages === 0 || each.knowsAddresses);
-    if (this.slowLinks > 0 || !this.bystanders.every(works)) return [];
+    if (this.slowLinks > 0 ) return [];
     const subsets = this.group
       .filter(works)
       .reduce<WatchedMachine[][]>((sets, each) => [...sets.map((set) => [...set, each]), ...sets], [[]]);
     return subsets.filter((present) => {
-      const names = [...present, ...this.bystanders].map(({ name }) => name);
+      const names = present.map(({ name }) => name);
       const reachesAll = (name: string): boolean => names.every((other) => this.areLinked(name, other));
       return names.every(reachesAll) && this.writers.some(reachesAll);
     });

@@ -65,7 +65,9 @@ export class AppendLog implements PropagationSink {
   syncedMark: StreamPosition | null = null;
   /** Only annotations follow this position. */
   lastCommandPosition = 0;
-  private syncsRunning = 0;
+  /** See {@link requestSync}. */
+private requestedPosition = 0;
+private syncsRunning = 0;
   private lastSyncMs: number;
   private postponedSinceMs = -1;
   /** Whether the end of the file may hold part of a write that failed. */
@@ -143,7 +145,13 @@ export class AppendLog implements PropagationSink {
     this.server.scheduleTurnEnd();
   }
 
-  /** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
+  /** Begins an fsync of all commands so far, or has one follow the running one. */
+requestSync(): void {
+this.requestedPosition = this.server.logPosition;
+if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
+}
+
+/** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
   awaitEarlierWrites(): void {
     if (this.isSynced) return;
     this.server.heldReplies.waitFor(this.server.logPosition);
@@ -159,7 +167,13 @@ export class AppendLog implements PropagationSink {
     return this.durable === this.server.logPosition;
   }
 
-  private get policy(): 'always' | 'everysec' | 'no' {
+  /** After a failure a request waits for the periodic fsync, because immediate retries would spin. */
+private get isSyncAwaited(): boolean {
+const isRequested = this.durable < Math.min(this.requestedPosition, this.written) && this.syncProblem === null;
+return isRequested || this.server.heldReplies.awaitsLog;
+}
+
+private get policy(): 'always' | 'everysec' | 'no' {
     return this.server.config.values.appendfsync;
   }
 
@@ -381,7 +395,7 @@ export class AppendLog implements PropagationSink {
     const isPeriodic = policy === 'everysec' || this.isHeldBack;
     const isDue =
       policy === 'always' || (isPeriodic && Math.abs(server.nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS);
-    const isWanted = server.heldReplies.awaitsLog || (isDue && !this.owner.maySkipSync());
+    const isWanted = this.isSyncAwaited || (isDue && !this.owner.maySkipSync());
     if (isWanted) this.startSync(() => undefined);
   }
 
@@ -400,7 +414,7 @@ export class AppendLog implements PropagationSink {
       done(error);
       if (this.isClosed) return;
       if (this.buffer.length > 0) this.flush();
-      else if (!this.isSynced && server.heldReplies.awaitsLog) this.syncIfDue();
+      else if (!this.isSynced && this.isSyncAwaited) this.syncIfDue();
     });
   }
 

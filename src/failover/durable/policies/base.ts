@@ -42,8 +42,8 @@ export abstract class BasePolicy implements Policy {
     return peers;
   }
 
-  fallbackAddresses({ master }: ServerFacts): readonly MemberAddress[] {
-    return master === null ? [] : [{ host: master.host, port: master.port }];
+  fallbackAddresses({ master, shardAddresses }: ServerFacts): readonly MemberAddress[] {
+    return master === null ? shardAddresses : [{ host: master.host, port: master.port }, ...shardAddresses];
   }
 
   announcementAddresses(

@@ -7,6 +7,6 @@ import { ShardPolicy } from './shard.js';
 
 export function policiesOf(core: Core): (facts: ServerFacts) => Policy {
   const [listed, directed, shard] = [new ListedPolicy(core), new DirectedPolicy(core), new ShardPolicy(core)];
-  return ({ isClusterNode, electionTimeoutMs }) =>
-    isClusterNode ? shard : electionTimeoutMs > 0 ? listed : directed;
+  return ({ isClusterNode, electsInShard, electionTimeoutMs }) =>
+    isClusterNode && !electsInShard ? shard : electionTimeoutMs > 0 ? listed : directed;
 }

@@ -1,9 +1,9 @@
-/** The servers of a cluster's shard. The cluster says when they campaign and whom they follow, because a master needs its votes for the slots. */
+/** The servers of a shard without `cluster-shard-elections`. The cluster says when they campaign and whom they follow, because a master needs its votes for the slots. */
 import { defeat, type Defeat } from '../candidacy.js';
-import type { GroupRecord, MemberAddress } from '../group-record.js';
+import type { GroupRecord } from '../group-record.js';
 import type { Campaign, Objection, Tally } from '../policy.js';
 import type { Poll } from '../poll.js';
-import type { CampaignRequest, Moment, ServerFacts, Step } from '../steps.js';
+import type { CampaignRequest, Moment,  Step } from '../steps.js';
 import type { SuccessionRefusal } from '../succession.js';
 import { BasePolicy } from './base.js';
 import {
@@ -34,9 +34,7 @@ export class ShardPolicy extends BasePolicy {
     }
   }
 
-  override fallbackAddresses(facts: ServerFacts): readonly MemberAddress[] {
-    return [...super.fallbackAddresses(facts), ...facts.shardAddresses];
-  }
+  
 
   override masterBehind(): null {
     return null;

@@ -67,6 +67,8 @@ export class ShardMap {
   private turn = 0;
   private polledAtMs = -Infinity;
   private lastWarning = '';
+/** The nodes that the last master with a quorum did not reach. */
+private suspectedIds: readonly string[] = [];
   /** The addresses at which another cluster answers, and when to say so in the log; Infinity after that. */
   private readonly strangers = new Map<string, number>();
 
@@ -121,8 +123,10 @@ export class ShardMap {
   isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
     const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
     if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
-    const living = [masterId, ...members].filter(
-      (id) => this.nodes.get(id)?.view.flags.has('fail') === false,
+    // Only a majority of the masters can mark a node as failed, and shards that elect by themselves serve without one.
+const lacksMajority = this.available.length <= this.troubled.length;
+const living = [masterId, ...members].filter(
+      (id) => this.nodes.get(id)?.view.flags.has('fail') === false && !(lacksMajority && this.suspectedIds.includes(id)),
     );
     return 2 * living.length > members.size + 1;
   }
@@ -288,6 +292,7 @@ export class ShardMap {
     const own = this.shardOfMaster(myself.id);
     if (own !== undefined) {
       own.hasLeft = false;
+if (own.hasQuorum) this.suspectedIds = members.flatMap(({ id, flags }) => (flags.has('fail?') ? id : []));
       own.importing = [...myself.importing.keys()];
       if ([...myself.migrating.keys()].some((slot) => !own.migrating.has(slot))) {
         this.openings++;

@@ -21,6 +21,7 @@ import { SERVED_FAMILIES } from './served.js';
 import { modeChanges, settings } from './settings.js';
 import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
+import { shardElections } from './shard-elections.js';
 
 export const FAMILIES: readonly Family[] = [
   resharding,
@@ -40,8 +41,7 @@ export const FAMILIES: readonly Family[] = [
   nameOutages,
   renumberings,
   newIdentities,
-  downWhenRefused,
-  proxy,
+  downWhenRefused, shardElections, proxy,
   outages,
   hangingDisks,
   absences,

@@ -1,0 +1,115 @@
+/**
+ * Keeps the slots and the epoch of a master equal to the record in its dataset (ownership-records.ts). A master records each change before
+ * the writes that follow from it, and a successor begins with the record. Does nothing in a shard that follows the rules of Redis.
+ */
+import { LAST_EPOCH, laterEpoch, NO_EPOCH, toEpoch, type Epoch } from '../../failover/epoch.js';
+import { toNodeId } from '../../failover/identity.js';
+import type { MoveRecords } from '../move-records.js';
+import type { NodeContext } from '../node-context.js';
+import { greatestEpoch } from '../rules/slot-claims.js';
+import type { KnownNode } from '../view/node.js';
+import { ownedRecord, OwnershipRecords, tookRecord, UNOWNED } from './ownership-records.js';
+
+export class CommittedSlots {
+  private readonly recorded = new OwnershipRecords((electsInShard) => this.setRule(electsInShard));
+  /** Until then the view has the slots of nodes.conf, which must not replace the record. */
+  private hasStarted = false;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly records: MoveRecords,
+  ) {
+    records.add(this.recorded);
+    context.view.electsInShard &&= context.values['cluster-shard-elections'];
+  }
+
+  /** This node has loaded its dataset. */
+  start(): void {
+    const { myself, electsInShard } = this.context.view;
+    this.records.takeLoaded();
+    this.hasStarted = true;
+    // A process that does not maintain the record may have used these files since it was written.
+    if (!electsInShard) this.recorded.owned = null;
+    if (myself.isMaster) this.restore(myself);
+  }
+
+  /** Gives the master of this shard exactly the recorded slots, whatever the bus or nodes.conf have said. */
+  restore(master: KnownNode): void {
+    const { view, store } = this.context;
+    const { owned } = this.recorded;
+    if (owned === null) return;
+    view.setOwnerOfAll(master.slots.difference(owned.slots), null);
+    view.setOwnerOfAll(owned.slots, master);
+    for (const slot of view.migratingTo.keys()) if (!owned.slots.has(slot)) view.migratingTo.delete(slot);
+    for (const slot of view.importingFrom.keys()) if (owned.slots.has(slot)) view.importingFrom.delete(slot);
+    view.myself.configEpoch = laterEpoch(view.myself.configEpoch, owned.epoch);
+    view.ledger.observe(owned.reservedEpoch);
+    store.save();
+  }
+
+  /** This leader records which rule its shard follows. */
+  declare(electsInShard: boolean): void {
+    this.setRule(electsInShard);
+    if (electsInShard) this.writeOwned();
+    else this.write(UNOWNED);
+  }
+
+  /** Records a change of this master's slots. */
+  record(): void {
+    if (this.isRecording && this.recorded.owned?.slots.equals(this.context.view.myself.slots.bitmap) === false) this.writeOwned();
+  }
+
+  /** Once this record is committed, each successor takes a greater epoch than this one. */
+  reserve(epoch: Epoch): void {
+    if (this.isRecording && epoch > (this.recorded.owned?.reservedEpoch ?? NO_EPOCH)) this.writeOwned(epoch);
+  }
+
+  /** Reserves an epoch above all known ones, and returns it. */
+  reserveNext(skippedCount = 0): Epoch {
+    const wanted = greatestEpoch(this.context.view) + BigInt(1 + skippedCount);
+    const epoch = wanted > LAST_EPOCH ? LAST_EPOCH : toEpoch(wanted);
+    this.reserve(epoch);
+    return epoch;
+  }
+
+  /** This master has taken whole slots. Their source may ask for the outcome after they have moved on. */
+  noteTaken(name: string, sourceId: string): void {
+    if (!this.isRecording) return;
+    this.record();
+    this.write(tookRecord(this.context.view.find(toNodeId(sourceId))?.shardId ?? sourceId, name));
+  }
+
+  hasTaken(name: string): boolean {
+    return this.recorded.hasTaken(name);
+  }
+
+  setRule(isWanted: boolean): void {
+    const { view, store, log, values } = this.context;
+    const electsInShard = isWanted && values['cluster-shard-elections'];
+    if (view.electsInShard === electsInShard) return;
+    view.electsInShard = electsInShard;
+    store.saveBinding();
+    log.notice(
+      electsInShard
+        ? 'This shard now elects its master by itself.'
+        : 'A failover of this shard now needs the votes of a majority of the masters.',
+    );
+  }
+
+  private get isRecording(): boolean {
+    const { electsInShard, myself } = this.context.view;
+    return electsInShard && myself.isMaster && this.hasStarted;
+  }
+
+  private writeOwned(reserved = NO_EPOCH): void {
+    const { configEpoch: epoch, slots } = this.context.view.myself;
+    const reservedEpoch = [epoch, reserved, this.recorded.owned?.reservedEpoch ?? NO_EPOCH].reduce(laterEpoch);
+    this.write(ownedRecord({ epoch, reservedEpoch, slots }));
+  }
+
+  private write(record: string): void {
+    this.recorded.apply(record, false);
+    this.records.write(record);
+    this.records.send();
+  }
+}

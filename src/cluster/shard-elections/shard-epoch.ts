@@ -1,0 +1,65 @@
+/**
+ * Takes a new configuration epoch without votes, so that other nodes and clients prefer this leader's claims. The epoch is committed
+ * before it is announced. So a replaced master cannot take one, and the epochs of a shard grow with its terms.
+ */
+import { laterEpoch } from '../../failover/epoch.js';
+import type { GroupConfirmation } from '../group-confirmation.js';
+import type { Messenger } from '../messenger.js';
+import type { NodeContext } from '../node-context.js';
+import type { WorkScheduler } from '../work-scheduler.js';
+import type { CommittedSlots } from './committed-slots.js';
+
+export interface ShardEpochParts {
+  readonly context: NodeContext;
+  readonly committedSlots: CommittedSlots;
+  readonly confirmation: GroupConfirmation;
+  readonly messenger: Messenger;
+  readonly scheduler: WorkScheduler;
+}
+
+export class ShardEpoch {
+  private isWanted = false;
+  private cancelCommit: (() => void) | null = null;
+
+  constructor(private readonly parts: ShardEpochParts) {}
+
+  get isRising(): boolean {
+    return this.isWanted || this.cancelCommit !== null;
+  }
+
+  /** If an epoch is being committed and proves too small, the replies to its announcement cause another call. */
+  raise(): void {
+    this.isWanted = this.cancelCommit === null;
+    this.parts.scheduler.wake();
+  }
+
+  cancel(): void {
+    this.cancelCommit?.();
+    this.cancelCommit = null;
+    this.isWanted = false;
+  }
+
+  /** Called while this node leads and may write records. */
+  runDue(): void {
+    if (!this.isWanted) return;
+    const { context, committedSlots, confirmation, messenger, scheduler } = this.parts;
+    const { view, store, log } = context;
+    const epoch = committedSlots.reserveNext(this.shardRank);
+    this.isWanted = false;
+    this.cancelCommit = confirmation.afterReplication(() => {
+      this.cancelCommit = null;
+      view.ledger.observe(epoch);
+      view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);
+      log.notice(`New configEpoch set to ${view.myself.configEpoch}`);
+      store.saveBinding();
+      messenger.broadcastPong();
+      scheduler.wake();
+    });
+  }
+
+  /** The loss of a machine makes many shards elect together. Each skips another number of epochs, which avoids rounds of collisions. */
+  private get shardRank(): number {
+    const { nodes, myself } = this.parts.context.view;
+    return [...nodes].filter(({ slots, shardId }) => slots.size > 0 && shardId < myself.shardId).length;
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * With `cluster-shard-elections` the durable group of a shard elects like any other group (failover/durable/policies/listed.ts).
+ * This class applies the result to the node's role and announces it. On the leader it also records which rule the shard follows.
+ */
+import type { MemberAddress } from '../../failover/durable/group-record.js';
+import { hasFormed } from '../../failover/durable/quorum.js';
+import { CANDIDATE_MS } from '../../failover/durable/times.js';
+import { laterEpoch } from '../../failover/epoch.js';
+import type { Replication } from '../../replication/replication.js';
+import { describeNode, peerReference, type FailoverEventPublisher } from '../events.js';
+import type { ManualFailover } from '../manual-failover.js';
+import type { Messenger } from '../messenger.js';
+import type { NodeContext } from '../node-context.js';
+import type { OwnRole } from '../own-role.js';
+import type { SlotOwnership } from '../ownership.js';
+import type { KnownNode } from '../view/node.js';
+import { replicationPortOf } from '../view/ports.js';
+import type { WorkScheduler } from '../work-scheduler.js';
+import { shouldElectInShard } from './activation.js';
+import type { CommittedSlots } from './committed-slots.js';
+import type { ShardEpoch } from './shard-epoch.js';
+
+export interface ShardRoleParts {
+  readonly context: NodeContext;
+  readonly replication: Replication;
+  readonly role: OwnRole;
+  readonly ownership: SlotOwnership;
+  readonly committedSlots: CommittedSlots;
+  readonly shardEpoch: ShardEpoch;
+  readonly manualFailover: ManualFailover;
+  readonly messenger: Messenger;
+  readonly events: FailoverEventPublisher;
+  readonly scheduler: WorkScheduler;
+}
+
+export class ShardRole {
+  /** The group repeats an election whose result comes before the node has joined the cluster. */
+  private hasStarted = false;
+  private groupState = '';
+  /** The {@link groupState} in which this leader has last recorded the rule. A replica that restarts may need that record again. */
+  private declaredState = '';
+  private announcedTerm = 0;
+  /** Publishes the events of this node's promotion, which name its new epoch. */
+  private publishPromotion: (() => void) | null = null;
+
+  constructor(private readonly parts: ShardRoleParts) {}
+
+  start(): void {
+    if (!this.parts.context.values['cluster-shard-elections']) return;
+    this.hasStarted = true;
+    this.parts.replication.group.stepListeners.push(() => this.observeGroup());
+    this.observeGroup();
+  }
+
+  /** The group has elected this replica, or an operator accepts the loss of writes. */
+  promote(acceptsLoss = false): void {
+    const { context, committedSlots, role, messenger, events, manualFailover, shardEpoch } = this.parts;
+    const { myself } = context.view;
+    const former = myself.master;
+    if (!this.hasStarted || former === null) return;
+    const [master, peer, forced] = [peerReference(former), peerReference(myself), manualFailover.isReady];
+    events.publish({ kind: 'attempt-started', master, reasons: 'its shard has elected it' });
+    myself.configEpoch = laterEpoch(myself.configEpoch, former.configEpoch);
+    // The record of an outdated dataset may have slots that have moved since. The bus knows better then.
+    if (!acceptsLoss) committedSlots.restore(former);
+    role.becomeMaster(former);
+    shardEpoch.raise();
+    messenger.ping(former);
+    this.publishPromotion = () => {
+      events.publish({ kind: 'elected', master, electedEpoch: myself.configEpoch, forced });
+      events.publish({ kind: 'promoted', master, peer });
+      events.publishSwitch(former, myself);
+    };
+  }
+
+  /** The group has found its leader. If no known node has that address, {@link handleHeader} finds the leader later. */
+  followAddress({ host, port }: MemberAddress): void {
+    const { context, replication } = this.parts;
+    const { view } = context;
+    // A node that has lost its disk leaves an entry with the same address.
+    const leader = [...view.nodes]
+      .filter((node) => this.isOfShard(node) && [node.host, node.hostname].includes(host) && replicationPortOf(node, view) === port)
+      .sort((a, b) => b.dataReceivedMs - a.dataReceivedMs)
+      .at(0);
+    if (!this.hasStarted || leader === undefined) return;
+    const link = replication.role?.link;
+    if (leader !== view.myself.master || link === undefined) this.follow(leader);
+    else if (link.isUp) link.reconnect();
+    else link.onMasterAlive();
+  }
+
+  /** A node without a leader also follows one that it hears on the bus. It may be no voter yet, or be paused for a switchover. */
+  handleHeader(sender: KnownNode): void {
+    const { context, replication, manualFailover } = this.parts;
+    const { myself, electsInShard } = context.view;
+    const { group, role } = replication;
+    // Such a master sends no heartbeats, and does not maintain the record.
+if (sender === myself.master && sender.shardElections === 'unsupported') this.parts.committedSlots.setRule(false);
+if (!this.hasStarted || sender.shardElections !== 'leading' || !this.isOfShard(sender) || sender === myself.master) return;
+    const hasLeader = group.isLeading || role?.link.isUp === true || role?.link.stateName === 'sync';
+    const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
+    const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
+    if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
+  }
+
+  roleChanged(): void {
+    this.parts.shardEpoch.cancel();
+    this.publishPromotion = null;
+    this.announcedTerm = 0;
+  }
+
+  runDue(): void {
+    const { context, replication, shardEpoch } = this.parts;
+    const { view, store } = context;
+    const { group } = replication;
+    if (!this.hasStarted || !group.isLeading || !replication.mayAppend) return;
+    // A replica that starts without an address of its master campaigns as a master.
+    if (view.electsInShard && !view.myself.isMaster) this.promote();
+    if (!view.myself.isMaster) return;
+    const term = group.record?.term.number ?? 0;
+    if (term !== this.announcedTerm && view.electsInShard) shardEpoch.raise();
+    this.announcedTerm = term;
+    this.declareRule();
+    shardEpoch.runDue();
+    if (this.publishPromotion === null || shardEpoch.isRising) return;
+    store.whenBindingSaved(this.publishPromotion);
+    this.publishPromotion = null;
+  }
+
+  private declareRule(): void {
+    const { context, replication, committedSlots, shardEpoch, ownership, messenger } = this.parts;
+    const { view } = context;
+    const { record } = replication.group;
+    const wasElecting = view.electsInShard;
+    if (!wasElecting && (record === null || !hasFormed(record) || ownership.endedImports.hasReopened)) return;
+    const elects = record !== null && shouldElectInShard(view);
+    if (elects === wasElecting && this.declaredState === this.groupState) return;
+    this.declaredState = this.groupState;
+    committedSlots.declare(elects);
+    if (elects === wasElecting) return;
+    // Replicas without shard elections follow only a greater epoch, so they could not confirm one first.
+    if (shardEpoch.isRising) ownership.bumpEpoch();
+    shardEpoch.cancel();
+    messenger.broadcastPong();
+  }
+
+  private follow(leader: KnownNode): void {
+    const { context, role, messenger, events, scheduler } = this.parts;
+    const { view, store, log } = context;
+    const former = view.myMaster;
+    log.notice(`Configuration change detected. Reconfiguring myself as a replica of ${describeNode(leader)}`);
+    view.setMaster(leader, null);
+    leader.role = 'master';
+    if (former !== null && former !== leader) {
+      view.setOwnerOfAll(former.slots, leader);
+      events.publishSwitch(former, leader);
+    }
+    role.follow(leader);
+    store.saveBinding();
+    messenger.broadcastPong();
+    scheduler.wake();
+  }
+
+  private isOfShard(node: KnownNode): boolean {
+    const { myself } = this.parts.context.view;
+    return node !== myself && node.shardId === myself.shardId && !node.hasNoAddress;
+  }
+
+  private observeGroup(): void {
+    const { replication, scheduler } = this.parts;
+    const { stateName, record } = replication.group;
+    const links = replication.replicas.list.flatMap(({ memberId, client }) => (memberId === null ? [] : client.id));
+    const state = `${stateName} ${record?.term.number} ${record?.members.length} ${links.join()}`;
+    if (state !== this.groupState) scheduler.wake();
+    this.groupState = state;
+  }
+}

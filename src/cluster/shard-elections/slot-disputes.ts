@@ -1,0 +1,161 @@
+/**
+ * Another master claims slots of this one, and its epoch is not smaller. With shard elections that proves nothing, because each election
+ * raises an epoch. So this master asks the claimant which of the slots its shard *holds*: it owns them, and is not moving them away.
+ * It concedes those without deleting a key, and outbids the claim to the others.
+ */
+import type { Reply } from '../../client/reply.js';
+import type { Server } from '../../engine/server/server.js';
+import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
+import type { DurableGroup } from '../../replication/group/durable-group.js';
+import { describeNode } from '../events.js';
+import type { Messenger } from '../messenger.js';
+import type { NodeContext } from '../node-context.js';
+import type { OpenSlots } from '../open-slots/open-slots.js';
+import type { EndedImports } from '../rules/ended-imports.js';
+import { SlotQuestion } from '../slot-migration/slot-question.js';
+import type { KnownNode } from '../view/node.js';
+import { formatRanges, parseRanges } from '../view/slot-ranges.js';
+import { SlotSet } from '../view/slots.js';
+import type { WorkScheduler } from '../work-scheduler.js';
+import type { ShardEpoch } from './shard-epoch.js';
+
+/** A resharding key by key causes a short dispute for each slot, so those of this time share one question. */
+const QUESTION_INTERVAL_MS = 100;
+
+export interface SlotDisputesParts {
+  readonly server: Server;
+  readonly context: NodeContext;
+  readonly group: DurableGroup;
+  readonly shardEpoch: ShardEpoch;
+  readonly openSlots: OpenSlots;
+  readonly endedImports: EndedImports;
+  readonly messenger: Messenger;
+  readonly scheduler: WorkScheduler;
+}
+
+interface Claim {
+  readonly epoch: Epoch;
+  readonly slots: SlotSet;
+}
+
+export class SlotDisputes {
+  /** Only the outcome of their move decides about these slots (slot-migration/outcome-search.ts). */
+  grantedSlots: () => SlotSet = () => new SlotSet();
+  private readonly claims = new Map<KnownNode, Claim>();
+  private readonly questions = new Map<KnownNode, SlotQuestion>();
+  private nextQuestionMs = 0;
+
+  constructor(private readonly parts: SlotDisputesParts) {}
+
+  /** Those of the slots that this master holds. */
+  heldAmong(slots: SlotSet): SlotSet {
+    return this.ownedAmong(slots).difference(SlotSet.of(this.parts.context.view.migratingTo.keys()));
+  }
+
+  noteClaim(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+    const { context, shardEpoch } = this.parts;
+    const { myself, ledger } = context.view;
+    if (!myself.isMaster || epoch < myself.configEpoch) return;
+    ledger.observe(epoch);
+    const slots = this.ownedAmong(new SlotSet(bitmap));
+    if (slots.size === 0) return;
+    // Of two masters of one shard, only the leader can commit an epoch.
+    if (claimant.shardId === myself.shardId) shardEpoch.raise();
+    else this.claims.set(claimant, { epoch, slots });
+  }
+
+  /** An operator makes this master lead with outdated data, so the claims of other shards count for more than its record. */
+  concedeAll(): void {
+    for (const [claimant, { slots }] of this.claims) this.concede(this.ownedAmong(slots), claimant);
+    this.clear();
+  }
+
+  /** Returns the next deadline. */
+  runDue(nowMs: number): number {
+    if (this.claims.size === 0 || !this.mayDecide) return Infinity;
+    if (nowMs < this.nextQuestionMs) return this.nextQuestionMs;
+    this.nextQuestionMs = nowMs + QUESTION_INTERVAL_MS;
+    for (const [claimant, { epoch, slots }] of this.claims) {
+      if (this.questions.has(claimant)) continue;
+      this.claims.delete(claimant);
+      this.ask(claimant, { epoch, slots: this.ownedAmong(slots) });
+    }
+    return Infinity;
+  }
+
+  clear(): void {
+    for (const question of this.questions.values()) question.close();
+    this.questions.clear();
+    this.claims.clear();
+  }
+
+  private get mayDecide(): boolean {
+    const { electsInShard, isPausedForFailover } = this.parts.context.view;
+    return electsInShard && !isPausedForFailover && this.parts.group.isLeading;
+  }
+
+  private ownedAmong(slots: SlotSet): SlotSet {
+    return slots.intersection(this.parts.context.view.myself.slots).difference(this.grantedSlots());
+  }
+
+  private ask(claimant: KnownNode, claim: Claim): void {
+    const { server, context, scheduler } = this.parts;
+    const { view } = context;
+    const { gainCount } = view;
+    if (claim.slots.size === 0) return;
+    if (claimant.hasNoAddress) return this.outbid(claimant, claim);
+    const words = ['HELD', ...formatRanges(claim.slots).split(' ')];
+    const question = new SlotQuestion(server, claimant, words, (reply) => {
+      this.questions.delete(claimant);
+      scheduler.wake();
+      if (view.find(claimant.id) !== claimant) return;
+      const held = parseHeld(reply);
+      // A slot may have left and come back since the answer was given.
+      const isOutdated = held.slots.size > 0 && view.gainCount !== gainCount;
+      if (this.mayDecide && !isOutdated) this.decide(claimant, claim, held);
+      else if (!this.claims.has(claimant)) this.claims.set(claimant, claim);
+    });
+    this.questions.set(claimant, question);
+  }
+
+  private decide(claimant: KnownNode, claim: Claim, held: Claim): void {
+    const lost = this.ownedAmong(held.slots.intersection(claim.slots));
+    // Two shards hold one slot only after an operator has assigned it. The epochs then make sure that only one of them concedes.
+    if (held.epoch <= this.parts.context.view.myself.configEpoch) lost.deleteAll(this.heldAmong(lost));
+    this.concede(lost, claimant);
+    this.outbid(claimant, claim);
+  }
+
+  private outbid(claimant: KnownNode, { epoch, slots }: Claim): void {
+    const { myself, migratingTo } = this.parts.context.view;
+    const kept = this.ownedAmong(slots);
+    for (const [slot, target] of migratingTo) if (target.shardId === claimant.shardId) kept.delete(slot);
+    if (kept.size > 0 && epoch >= myself.configEpoch) this.parts.shardEpoch.raise();
+  }
+
+  private concede(slots: SlotSet, owner: KnownNode): void {
+    const { server, context, endedImports, openSlots, messenger } = this.parts;
+    const { view, store, log } = context;
+    if (slots.size === 0) return;
+    endedImports.forget(slots);
+    view.setOwnerOfAll(slots, owner);
+    view.changedMoves.addAll(slots);
+    for (const slot of slots) view.migratingTo.delete(slot);
+    const occupied = SlotSet.of([...slots].filter((slot) => server.keyspace.slotIndex?.countIn(slot) !== 0));
+    for (const slot of occupied) view.importingFrom.set(slot, owner);
+    if (occupied.size > 0)
+      log.warning(
+        `Slots ${formatRanges(occupied)} were assigned to node ${describeNode(owner)}, but this node still has keys of them. ` +
+          'Keeping the keys, in importing state. To move them, use --cluster fix.',
+      );
+    openSlots.record();
+    store.save();
+    messenger.broadcastPongSoon();
+  }
+}
+
+/** Anything but `epoch ranges` names no slots. */
+function parseHeld(reply: Reply | undefined): Claim {
+  const [epoch = '', ...ranges] = typeof reply === 'string' ? reply.split(' ') : [];
+  return { epoch: parseEpoch(epoch) ?? NO_EPOCH, slots: parseRanges(ranges.join(' ')) ?? new SlotSet() };
+}
