@@ -11,6 +11,7 @@ import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { LabError } from '../topologies/errors.js';
+import { hasListener } from '../topologies/ports/ports.js';
 import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
 
 export const DEFAULT_PAGE_PORT = 8379;
@@ -24,10 +25,13 @@ export interface SiteFlags extends ListenTlsFlags {
 
 export function addSiteOptions(command: Command): Command {
   return command
-    .option('--http-bind <address>', 'listen for HTTP there and not on 127.0.0.1; needs a password')
-    .option('--http-password <password>', 'the password that requests need; better in VEDETTE_HTTP_PASSWORD')
+    .option(
+      '--http-bind <address>',
+      'listen for HTTP on this address instead of 127.0.0.1; requires a password',
+    )
+    .option('--http-password <password>', 'the password for HTTP requests; prefer VEDETTE_HTTP_PASSWORD')
     .option('--http-password-file <file>', 'a file with that password, or VEDETTE_HTTP_PASSWORD_FILE')
-    .option('--http-host <name...>', 'further host names that requests may have');
+    .option('--http-host <name...>', 'additional host names to accept in the Host header');
 }
 
 /** @throws PasswordFileError; TlsFileError; LabError PORT_IN_USE */
@@ -61,6 +65,8 @@ export async function listenAs(
     unusable: PasswordFileError,
   });
   const tls = listenTlsFor(platform, flags, log) ?? null;
+  if (await hasListener(platform, host, port))
+    throw new LabError('PORT_IN_USE', `${host}, port ${port}: Address already in use`);
   return openSite(platform.hash, { host, port, passwordHashes, hostNames, tls }, route).catch(
     (error: unknown) => {
       throw isSystemError(error)
