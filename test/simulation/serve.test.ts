@@ -15,6 +15,7 @@ import {
   type ServedScenarioName,
 } from '../../src/apps/simulator/scenarios/served-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
+import { withVotesOfMasters } from './mutations/votes-of-masters.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
@@ -83,7 +84,7 @@ test.each(['three', 'cluster'] as const)(
   },
 );
 
-describe('the master of a shard dies, and only node-2 has its last writes', () => {
+describe('the master of a shard that needs votes dies, and only node-2 has its last writes', () => {
   /** The matches in the logs of the two replicas after the death. */
   function eventsOf(pattern: RegExp, ...more: Fault[]): string[] {
     const faults = [
@@ -92,10 +93,8 @@ describe('the master of a shard dies, and only node-2 has its last writes', () =
       at(1300, FOR_GOOD, { kind: 'kill', target: 'node-1' }),
     ];
     const lines: string[] = [];
-    const outcome = run(
-      { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
-      { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) },
-    );
+    const outcome = withVotesOfMasters(() => run( { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
+      { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) }, ));
     expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
     return lines
       .slice(lines.findIndex((line) => line.includes('FAIL message received')))

@@ -137,7 +137,7 @@ if (!this.hasStarted || sender.shardElections !== 'leading' || !this.isOfShard(s
     if (elects === wasElecting && this.declaredState === this.groupState) return;
     this.declaredState = this.groupState;
     committedSlots.declare(elects);
-    if (elects === wasElecting) return;
+    if (view.electsInShard === wasElecting) return;
     // Replicas without shard elections follow only a greater epoch, so they could not confirm one first.
     if (shardEpoch.isRising) ownership.bumpEpoch();
     shardEpoch.cancel();

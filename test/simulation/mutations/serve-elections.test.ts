@@ -12,9 +12,10 @@ import { withServedOperator } from '../../../src/apps/simulator/plan/families/in
 import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
 import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
-import { testMutations } from './mutation.js';
+import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
+import { withVotesOfMasters } from './votes-of-masters.js';
 
 /** The replicas of the first shard learn that their master has failed. They meet again only when the voters have it back. */
 function masterBackForVotersOnly(seed: string): ServedPlan {
@@ -67,18 +68,6 @@ testMutations([
     rules: ['working-master'],
   },
   {
-    name: 'replicas that reach their master ignore the reports of the voters',
-    apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
-    plan: masterForReplicasOnly,
-    rules: ['majority-serves'],
-  },
-  {
-    name: 'replicas hold their master to have failed, although the voters reach it again',
-    apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
-    plan: masterBackForVotersOnly,
-    rules: ['majority-serves'],
-  },
-  {
     name: 'beside a witness a master goes on as the only copy at each reset of its link',
     apply: () => patch(Leader, 'reconnecting', () => () => []),
     plan: resetAndLostMaster,
@@ -102,12 +91,6 @@ testMutations([
     name: 'the limits of an election do not follow slow disks',
     apply: () => patch(DiskPace, 'noteWrite', () => () => undefined),
     plan: withProcedure('failover on slow disks'),
-    rules: ['majority-serves'],
-  },
-  {
-    name: 'the master of a shard stays although its disk cannot save a vote',
-    apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
-    plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
     rules: ['majority-serves'],
   },
   {
@@ -151,6 +134,27 @@ testMutations([
     apply: () => patch(ListedPolicy, 'watchMaster', () => () => null),
     plan: (seed) =>
       servedScenario(seed, [at(500, FOR_GOOD, { kind: 'power-loss', target: 'node-1', torn: true })]),
+    rules: ['majority-serves'],
+  },
+]);
+
+testMutationsWith<ServedPlan>((plan) => withVotesOfMasters(() => simulate(plan)), [
+  {
+    name: 'replicas that reach their master ignore the reports of the voters',
+    apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
+    plan: masterForReplicasOnly,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'replicas hold their master to have failed, although the voters reach it again',
+    apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
+    plan: masterBackForVotersOnly,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'the master of a shard stays although its disk cannot save a vote',
+    apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
+    plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
     rules: ['majority-serves'],
   },
 ]);

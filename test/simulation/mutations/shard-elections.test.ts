@@ -12,7 +12,7 @@ import { testMutations, type Mutation } from './mutation.js';
 import { patch } from './patch.js';
 
 const NOTHING = (): void => undefined;
-const FIRST_SHARD = ['m1', 'r1-1', 'r1-2'];
+
 const MOVE = at(500, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' });
 /** Each question of m1 to m2 takes 100 ms, so that a fault can come between two steps of a move. */
 const SLOW_MOVE = [at(400, 1000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 50, maxMs: 50 }), MOVE];
@@ -72,8 +72,8 @@ testMutations([
     apply: () => patch(CommittedSlots, 'hasTaken', () => () => false),
     plan: planOf([
       ...SLOW_MOVE,
-      at(IN_DOUBT_MS, 1500, { kind: 'partition', left: FIRST_SHARD, right: null }),
-      at(IN_DOUBT_MS, 0, { kind: 'cut', left: ['m1'], right: ['m2'] }),
+      at(IN_DOUBT_MS, 2500, { kind: 'kill', target: 'm1' }),
+at(IN_DOUBT_MS, 1500, { kind: 'partition', left: ['r1-1'], right: ['r1-2'] }),
       at(1600, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm3' }),
     ]),
     rules: ['one-serving-shard'],
