@@ -1,5 +1,4 @@
 /** Keeps one node of a cluster in touch with the others, and in its shard of the layout. */
-import type { NodeView } from '../../client/cluster-nodes.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots, shardOf } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
@@ -65,6 +64,10 @@ export class ClusterController implements Controller {
     const shard = shardOf(layout, own.name);
     const mates = shard?.members.flatMap((name) => groupView.reportOf(name) ?? []) ?? [];
     const { view } = server;
+    const connected = new Set(view?.nodes.filter(({ isConnected }) => isConnected).map(({ id }) => id));
+    const strangers = groupView.others.filter(
+      (other) => other.server !== null && !connected.has(other.server.node?.id ?? ''),
+    );
     const hasHolder = mates.some(({ hasData }) => hasData);
     const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
     const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
@@ -78,16 +81,14 @@ export class ClusterController implements Controller {
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
     if (view !== null) {
-      this.meet(groupView, view.nodes);
+      this.meet(strangers);
       this.forgetGhosts(groupView, view);
       if (layout !== null && shard !== undefined) this.takePlace(groupView, layout, shard, view);
     }
 
     const isSpare = shard === undefined;
     const works = view?.info.get('cluster_state') === 'ok' && (isSpare || view.shared.counts);
-    const isAcknowledged = groupView.others.every(
-      ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
-    );
+    const isAcknowledged = strangers.length === 0;
     const notes = [
       ...(shard !== undefined && hasHolder ? outageNotes(groupView, shard.members) : []),
       ...(isStuck && !mayStart
@@ -113,9 +114,9 @@ export class ClusterController implements Controller {
     this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
   }
 
-  private meet(groupView: GroupView, nodes: readonly NodeView[]): void {
-    for (const { name, server } of groupView.others) {
-      if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
+  private meet(strangers: readonly Report[]): void {
+    for (const { name } of strangers) {
+      if (!this.isDue(`meet ${name}`)) continue;
       const { host, port } = addressOf(name, 'clients');
       const { network, platform } = this.context.machine;
       const ports = this.context.settings.shardName === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
@@ -130,20 +131,24 @@ export class ClusterController implements Controller {
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
   private forgetGhosts(groupView: GroupView, view: OwnServer): void {
     const { nodes } = view;
-    const isWhole = groupView.agreementOn(groupView.list)?.every(({ server }) => server !== null) === true;
-    const ids = groupView.all.map(({ server }) => server?.node?.id);
+    const isWhole = (): boolean =>
+      groupView.agreementOn(groupView.list)?.every(({ server }) => server !== null) === true;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     const ghosts = nodes.filter(
       ({ id, slots, flags, isConnected }) =>
-        !ids.includes(id) &&
         id !== ownMaster &&
         slots.length === 0 &&
         !isConnected &&
-        !flags.has('handshake'),
+        !flags.has('handshake') &&
+        !groupView.all.some(({ server }) => server?.node?.id === id),
     );
     // A FORGET of a dead master with slots would spread, and that shard would get no votes.
     if (
-      !this.conditions.isDue('ghosts', isWhole && knowsAllOwners(view) && ghosts.length > 0, PEER_TIMEOUT_MS)
+      !this.conditions.isDue(
+        'ghosts',
+        ghosts.length > 0 && knowsAllOwners(view) && isWhole(),
+        PEER_TIMEOUT_MS,
+      )
     )
       return;
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
@@ -180,8 +185,7 @@ export class ClusterController implements Controller {
 
   private isDue(subject: string): boolean {
     const nowMs = this.context.machine.platform.clock.monotonicMs();
-    for (const [key, atMs] of this.orderedAtMs) if (nowMs - atMs >= RETRY_MS) this.orderedAtMs.delete(key);
-    if (this.orderedAtMs.has(subject)) return false;
+    if (nowMs - (this.orderedAtMs.get(subject) ?? -Infinity) < RETRY_MS) return false;
     this.orderedAtMs.set(subject, nowMs);
     return true;
   }
@@ -190,8 +194,4 @@ export class ClusterController implements Controller {
 /** A new node never learns the slots of a dead master. */
 function knowsAllOwners({ info }: OwnServer): boolean {
   return Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
-}
-
-function knows(nodes: readonly NodeView[], id: string | undefined): boolean {
-  return nodes.some((node) => node.id === id && node.isConnected);
 }

@@ -50,17 +50,17 @@ export class GroupView {
     sibling?: GroupView,
   ) {
     this.list = own.list;
-    this.others = [...contacts.values()].flatMap((contact) => {
-      const isFellow = contact.kind === 'answered' && contact.report.group?.id === group.id;
-      return isFellow && contact.report !== own && contact.report.phase !== 'retired' ? [contact.report] : [];
-    });
-    this.hasAskedAll = own.list.names.every(
-      (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
-    );
+    this.others = (sibling?.all ?? fellowsIn(contacts, group)).filter((report) => report !== own);
+    this.hasAskedAll =
+      sibling?.hasAskedAll ??
+      own.list.names.every(
+        (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
+      );
     const all = (this.all = [own, ...this.others]);
-    this.reports = new Map(all.map((report) => [report.name, report]));
+    this.reports = sibling?.reports ?? new Map(all.map((report) => [report.name, report]));
     const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
-    this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
+    this.announcedMaster =
+      sibling?.announcedMaster ?? newestOf(announcement, announcementsIn(this.others)).master;
     if (group.layout === null) {
       // While the list changes, the leader may be missing in it.
       this.shard = shardViewOf(this.list.names, all, this.announcedMaster);
@@ -70,10 +70,8 @@ export class GroupView {
       const shard = this.shards.find(({ members }) => members.includes(own.name));
       this.shard = shard === undefined || isSharded(this.list) ? NO_SHARD : shard;
     }
-    const isWhole = this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true;
-    const isWritable = this.shards.every((shard) => shard.isWritable);
-    this.health = isWritable ? (isWhole ? 'healthy' : 'degraded') : 'unavailable';
-    checkInvariants(this);
+    this.health = sibling?.health ?? this.judgeHealth();
+    if (sibling === undefined) checkInvariants(this);
   }
 
   /** The network within {@link shard}. */
@@ -142,6 +140,11 @@ export class GroupView {
     return count >= majorityOf(names.length);
   }
 
+  private judgeHealth(): Health {
+    if (!this.shards.every(({ isWritable }) => isWritable)) return 'unavailable';
+    return this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true ? 'healthy' : 'degraded';
+  }
+
   private shardsIn(layout: Layout): ShardView[] {
     const named = isSharded(this.list) ? shardedLayoutOf(this.group)?.shards : undefined;
     return layout.shards.map((shard, index) => {
@@ -153,6 +156,18 @@ export class GroupView {
       );
     });
   }
+}
+
+function fellowsIn(contacts: Contacts, group: Group): Report[] {
+  const reports: Report[] = [];
+  for (const contact of contacts.values())
+    if (
+      contact.kind === 'answered' &&
+      contact.report.group?.id === group.id &&
+      contact.report.phase !== 'retired'
+    )
+      reports.push(contact.report);
+  return reports;
 }
 
 /** These hold for any reports, so a peer cannot break them. */

@@ -5,14 +5,26 @@
 import { hostsOf, isSameShard, shardedLayoutOf, type ShardedLayout, type ShardId } from './layout.js';
 import { addressOf, serverName, type MemberList, type MemberName } from './member-list.js';
 import { wordsOf } from './note-kinds.js';
-import type { Group, Report } from './report.js';
+import type { Group, Report, ShardServerReport } from './report.js';
+
+/** Each reconciliation needs these again for the reports that have not changed. */
+const shardReports = new WeakMap<ShardServerReport, { readonly source: Report; readonly result: Report }>();
 
 /** The report of a member as if it ran only the server of this shard. It keeps the member's name. */
 export function reportForShard(report: Report, shard: ShardId): Report {
   const part = report.servers?.find((each) => isSameShard(each.shard, shard));
+  if (part === undefined) return withServer(report, part);
+  const known = shardReports.get(part);
+  if (known?.source === report) return known.result;
+  const result = withServer(report, part);
+  shardReports.set(part, { source: report, result });
+  return result;
+}
+
+function withServer(report: Report, part: ShardServerReport | undefined): Report {
   const { access } = report;
-  return {
-    ...report,
+  // An object that begins with a spread would get a new hidden class for each added field.
+  return Object.assign({}, report, {
     servers: undefined,
     server: part?.server ?? null,
     hasData: part?.hasData ?? false,
@@ -31,7 +43,7 @@ export function reportForShard(report: Report, shard: ShardId): Report {
     fitness: part?.fitness,
     access:
       access && part ? { ...access, appliedLedger: part.appliedLedger, isInDoubt: part.isInDoubt } : access,
-  };
+  });
 }
 
 export function serverId(memberId: string, { number, since }: ShardId): string {
@@ -80,14 +92,15 @@ export class ServerProjection {
       this.reports.get(report) ??
       [...this.servers]
         .filter(([, { member }]) => member === report.name)
-        .map(([name, { shard }]) => ({
-          ...reportForShard(report, shard),
-          name,
-          id: serverId(report.id, shard),
-          list: this.list,
-          group: report.group?.id === this.group.id ? this.group : report.group,
-          zone: report.zone || addressOf(report.name, 'clients').host,
-        }));
+        .map(([name, { shard }]) =>
+          Object.assign({}, reportForShard(report, shard), {
+            name,
+            id: serverId(report.id, shard),
+            list: this.list,
+            group: report.group?.id === this.group.id ? this.group : report.group,
+            zone: report.zone || addressOf(report.name, 'clients').host,
+          }),
+        );
     this.reports.set(report, reports);
     return reports;
   }

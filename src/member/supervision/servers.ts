@@ -111,7 +111,7 @@ export abstract class Servers {
   /** The proxy ends after the servers, so that its commands in flight reach the next masters. */
   stop(callback: () => void): void {
     const { proxy } = this;
-    const supervisors = this.supervisorsToStop;
+    const supervisors = this.allSupervisors;
     const finish = (): void => {
       for (const { controller } of supervisors) controller?.close?.();
       callback();
@@ -132,14 +132,15 @@ export abstract class Servers {
   reset(): void {
     this.haveBegun = false;
     this.proxy = null;
-    for (const supervisor of this.supervisors) supervisor.controller = null;
+    for (const supervisor of this.allSupervisors) supervisor.controller = null;
   }
 
   close(): void {
-    for (const supervisor of this.supervisorsToStop) supervisor.close();
+    for (const supervisor of this.allSupervisors) supervisor.close();
   }
 
-  protected get supervisorsToStop(): readonly Supervisor[] {
+  /** Also those whose servers the layout no longer has. */
+  protected get allSupervisors(): readonly Supervisor[] {
     return this.supervisors;
   }
 

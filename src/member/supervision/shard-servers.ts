@@ -70,7 +70,7 @@ export class ShardServers extends Servers {
     super.begin(group);
   }
 
-  protected override get supervisorsToStop(): readonly Supervisor[] {
+  protected override get allSupervisors(): readonly Supervisor[] {
     return [...this.servers.values()].map(({ supervisor }) => supervisor);
   }
 
