@@ -18,6 +18,8 @@ export const TWO_SHARDS = { ...FOUR_SHARDS, shardCount: 2 };
 /** One key in each quarter of the slots. */
 export const QUARTER_KEYS = ['{b}list', '{c}list', '{d}list', '{a}list'];
 
+const THINK_MS = 300;
+
 export function layoutAt(world: ServedWorld, host: string): ShardedLayout {
   return shardedLayoutOf(world.machine(host).member!.report.group)!;
 }
@@ -87,6 +89,7 @@ export function whileWriting(
   mayFail = false,
 ): ServedClient[] {
   const clients = QUARTER_KEYS.map((key) => new ServedClient(world, `${key}-${world.nowMs}`, () => [host]));
+  for (const client of clients) client.thinkMs = THINK_MS;
   const untilAllWrite = (): void => {
     const counts = clients.map(({ acknowledged }) => acknowledged.size);
     world.until(

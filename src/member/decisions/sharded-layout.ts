@@ -127,7 +127,8 @@ export function convergedLayout(
   layout: ShardedLayout,
   drained: readonly NamedShard[],
 ): ShardedLayout {
-  const { list } = groupView;
+  // The proposer may be the machine that the others have unlisted.
+  const { list } = groupView.successors?.[0] ?? groupView;
   if (layout.machines.some((name) => !list.names.includes(name)) && groupView.agreementOn(list) !== null) {
     const next = decideChange(groupView, layout, { machines: list.names });
     if (typeof next !== 'string') return { ...next, isChanging: layout.isChanging };

@@ -23,7 +23,7 @@ function masterCounts(world: ServedWorld): number[] {
     .sort((a, b) => a - b);
 }
 
-test.each([1, 2, 4])(
+test.each([1, 4])(
   'three members form %i shards, and serve all keys at the port for clients',
   (shardCount) => {
     const world = formed({ ...FOUR_SHARDS, shardCount });

@@ -23,6 +23,7 @@ export class ServedClient {
   /** The longest time from a command to its reply. The owner may reset it. */
   longestPauseMs = 0;
   password = PASSWORD;
+  thinkMs = THINK_MS;
   /** For later connections. */
   patienceMs = PATIENCE_MS;
   private readonly process: VirtualProcess;
@@ -49,7 +50,7 @@ export class ServedClient {
   }
 
   private think(): void {
-    if (!this.isStopped) this.timer = this.process.timers.after(THINK_MS, () => this.write());
+    if (!this.isStopped) this.timer = this.process.timers.after(this.thinkMs, () => this.write());
   }
 
   private write(): void {
