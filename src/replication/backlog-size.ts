@@ -8,6 +8,14 @@ const SHARE_OF_MAXMEMORY = 1 / 16;
 /** Without `maxmemory`: the share of the memory of the machine or container. */
 const SHARE_OF_LIMIT = 1 / 32;
 
+export function derivedBacklogBytes(limitBytes: number): number {
+  return clamped(limitBytes * SHARE_OF_MAXMEMORY);
+}
+
+function clamped(bytes: number): number {
+  return Math.max(LEAST_BYTES, Math.min(MOST_BYTES, Math.floor(bytes)));
+}
+
 export function followBacklogSize({ config, platform }: Server, resize: (sizeBytes: number) => void): void {
   let appliedBytes = config.values['repl-backlog-size'];
   config.follow(
@@ -18,12 +26,9 @@ export function followBacklogSize({ config, platform }: Server, resize: (sizeByt
       if (values['repl-backlog-size'] !== appliedBytes)
         config.assign('repl-backlog-follows-maxmemory', false);
       if (values['repl-backlog-follows-maxmemory']) {
-        const shareBytes =
-          memoryLimitBytes(values) * SHARE_OF_MAXMEMORY || platform.memory.limitBytes() * SHARE_OF_LIMIT;
-        config.assign(
-          'repl-backlog-size',
-          Math.max(LEAST_BYTES, Math.min(MOST_BYTES, Math.floor(shareBytes))),
-        );
+        const limitBytes = memoryLimitBytes(values);
+        const sizeBytes = limitBytes > 0 ? derivedBacklogBytes(limitBytes) : clamped(platform.memory.limitBytes() * SHARE_OF_LIMIT);
+        config.assign('repl-backlog-size', sizeBytes);
       }
       appliedBytes = values['repl-backlog-size'];
       resize(appliedBytes);

@@ -1,5 +1,6 @@
 /** Plans the slot moves that give each remaining shard an equal share, and checks that the data fit. Pure. */
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { derivedBacklogBytes } from '../../../replication/backlog-size.js';
 
 /** A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
 const BATCH_SLOTS = 1024;
@@ -12,8 +13,10 @@ export interface ShardLoad {
   readonly isDraining: boolean;
   /** The estimated memory of each slot that it owns, in ascending order of the slots. */
   readonly slotBytes: ReadonlyMap<number, number>;
-  /** The memory that its master needs without keys. */
+  /** The memory that its master needs without keys and backlog. */
   readonly baseBytes: number;
+  /** `repl-backlog-size`. A move fills the backlog. */
+  readonly backlogBytes: number;
   /** Infinity without `maxmemory`. */
   readonly limitBytes: number;
 }
@@ -90,7 +93,9 @@ export function shortagesAfter(
       moves.reduce((sum, move) => sum + (move[end] === shard ? bytesOf(move) : 0), 0);
     const limitBytes = finalLimitBytes ?? shard.limitBytes;
     const usedBytes = [...shard.slotBytes.values()].reduce((sum, bytes) => sum + bytes, shard.baseBytes);
-    const neededBytes = usedBytes + total('target') - total('source');
+    const isBacklogDerived = shard.backlogBytes === derivedBacklogBytes(shard.limitBytes);
+    const backlogBytes = isBacklogDerived ? derivedBacklogBytes(limitBytes) : shard.backlogBytes;
+    const neededBytes = usedBytes + backlogBytes + total('target') - total('source');
     const isAffected = !shard.isDraining && (total('target') > 0 || limitBytes < shard.limitBytes);
     return isAffected && neededBytes > limitBytes ? { name: shard.name, neededBytes, limitBytes } : [];
   });

@@ -15,7 +15,7 @@ function shardsWith(borders: readonly number[], remaining: number, limitBytes = 
   return [...borders, SLOT_COUNT].map((end, index) => {
     const first = index === 0 ? 0 : borders[index - 1];
     const slotBytes = new Map(Array.from({ length: end - first }, (_, at) => [first + at, bytesPerSlot]));
-    return { name: `s${index}`, isDraining: index >= remaining, slotBytes, baseBytes: 100, limitBytes };
+    return { name: `s${index}`, isDraining: index >= remaining, slotBytes, baseBytes: 60, backlogBytes: 40, limitBytes };
   });
 }
 
@@ -46,6 +46,11 @@ test('a small difference is tolerated, but no slot of a draining shard', () => {
   expect(isNearlyEven(shardsWith([8100], 2))).toBe(true);
   expect(isNearlyEven(shardsWith([8000], 2))).toBe(false);
   expect(isNearlyEven(shardsWith([8192, 16_383], 2))).toBe(false);
+});
+
+test('a backlog that follows the limit shrinks with it', () => {
+  const shards = shardsWith([], 1, 2 ** 30).map((shard) => ({ ...shard, backlogBytes: 2 ** 26 }));
+  expect(shortagesAfter(shards, [], 2 ** 26)).toEqual([]);
 });
 
 test('a shard lacks memory only if it gains slots, or if its limit shrinks', () => {
