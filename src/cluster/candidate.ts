@@ -42,7 +42,7 @@ export interface CandidateParts {
   readonly messenger: Messenger;
   readonly events: FailoverEventPublisher;
   readonly role: OwnRole;
-readonly shardRole: ShardRole;
+  readonly shardRole: ShardRole;
   readonly ownership: SlotOwnership;
   readonly group: DurableGroup;
   readonly fitness: MasterFitness;
@@ -78,7 +78,7 @@ export class Candidate {
     const { context, election, manualFailover, placement } = this.parts;
     const { master, isMaster } = context.view.myself;
     if (context.view.electsInShard) return this.runWithoutVotes(master);
-this.parts.fitness.observe(master);
+    this.parts.fitness.observe(master);
     if (isMaster || master === null || !this.isNeeded(master)) {
       this.rest(isMaster ? null : master);
       return Infinity;
@@ -103,24 +103,24 @@ this.parts.fitness.observe(master);
   }
 
   /** With shard elections the group replaces a failed master by itself, and its consent is all that a manual failover needs. */
-private runWithoutVotes(master: KnownNode | null): number {
-const { manualFailover, consent } = this.parts;
-if (master === null || !manualFailover.isReady) {
-consent.reset();
-this.rest(null);
-return Infinity;
-}
-const answer = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
-if (answer === 'given') this.takeOver(manualFailover.acceptsLoss);
-else if (answer === 'refused') {
-this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
-manualFailover.refuse();
-consent.reset();
-}
-return Infinity;
-}
+  private runWithoutVotes(master: KnownNode | null): number {
+    const { manualFailover, consent } = this.parts;
+    if (master === null || !manualFailover.isReady) {
+      consent.reset();
+      this.rest(null);
+      return Infinity;
+    }
+    const answer = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
+    if (answer === 'given') this.takeOver(manualFailover.acceptsLoss);
+    else if (answer === 'refused') {
+      this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
+      manualFailover.refuse();
+      consent.reset();
+    }
+    return Infinity;
+  }
 
-/** There is no election to win. */
+  /** There is no election to win. */
   private rest(master: KnownNode | null): void {
     const { context, election, manualFailover, group, placement } = this.parts;
     const isFast = context.values['cluster-election-delay'] === 'fast';
@@ -326,7 +326,7 @@ return Infinity;
   /** Takes over from the master without an election. */
   takeOver(acceptsLoss = false): void {
     const { context, ownership, election } = this.parts;
-if (!context.view.electsInShard) ownership.bumpEpoch();
+    if (!context.view.electsInShard) ownership.bumpEpoch();
     election.reset();
     this.replaceMaster(acceptsLoss);
   }
@@ -338,7 +338,7 @@ if (!context.view.electsInShard) ownership.bumpEpoch();
       group.acceptLoss();
     }
     if (context.view.electsInShard) this.parts.shardRole.promote(acceptsLoss);
-else role.replaceMaster();
+    else role.replaceMaster();
   }
 
   private publishHold(master: KnownNode, reason: HoldReason): void {

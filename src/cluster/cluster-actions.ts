@@ -72,7 +72,7 @@ export interface ClusterActions {
   readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
-readonly disputes: SlotDisputes;
+  readonly disputes: SlotDisputes;
   /** Moves whole slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 

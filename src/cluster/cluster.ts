@@ -114,9 +114,9 @@ export class Cluster implements BusHandler {
   /** This node became a replica or a master. */
   roleChanged(): void {
     this.parts.shardRole.roleChanged();
-this.parts.confirmation.roleChanged();
-this.parts.disputes.clear();
-this.parts.slotMigrations.roleChanged();
+    this.parts.confirmation.roleChanged();
+    this.parts.disputes.clear();
+    this.parts.slotMigrations.roleChanged();
   }
 
   get lineage(): Lineage {
@@ -134,8 +134,8 @@ this.parts.slotMigrations.roleChanged();
     this.replication.clusterNode = {
       id: () => this.view.myself.id,
       judgeMaster: (id) => this.parts.role.judgeMaster(id),
-follow: (leader) => this.parts.shardRole.followAddress(leader),
-promote: () => this.parts.shardRole.promote(),
+      follow: (leader) => this.parts.shardRole.followAddress(leader),
+      promote: () => this.parts.shardRole.promote(),
     };
     this.replication.handOverWay = this.parts.handOver;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
@@ -172,8 +172,8 @@ promote: () => this.parts.shardRole.promote(),
     this.listeners.start(this.busPort, accept, (problem) => {
       if (problem === null) {
         this.parts.standstill.update();
-this.parts.committedSlots.start();
-this.parts.shardRole.start();
+        this.parts.committedSlots.start();
+        this.parts.shardRole.start();
         this.parts.recalledSlots.start();
         this.parts.slotMigrations.start();
         for (const node of this.view.nodes) if (node !== this.view.myself) this.bus.connect(node);
@@ -191,7 +191,7 @@ this.parts.shardRole.start();
     this.bus.close();
     this.parts.deadMasters.close();
     this.parts.openSlots.close();
-this.parts.disputes.clear();
+    this.parts.disputes.clear();
     this.store.close();
     this.lock.release();
   }
@@ -238,11 +238,11 @@ this.parts.disputes.clear();
     );
     const manualFailoverMs = manualFailover.runDue(nowMs);
     const disputesMs = this.parts.disputes.runDue(nowMs);
-this.parts.shardRole.runDue();
-const openSlotsMs = this.parts.openSlots.runDue(nowMs);
+    this.parts.shardRole.runDue();
+    const openSlotsMs = this.parts.openSlots.runDue(nowMs);
     const stateMs = state.update();
     standstill.update();
-standstill.settleReplies();
+    standstill.settleReplies();
     const candidateMs = candidate.runDue(nowMs);
     const handOverMs = handOver.runDue(nowMs);
     const migrationMs = this.migrate(nowMs);
@@ -254,7 +254,8 @@ standstill.settleReplies();
       detectorMs,
       membershipMs,
       manualFailoverMs,
-      disputesMs, openSlotsMs,
+      disputesMs,
+      openSlotsMs,
       stateMs,
       candidateMs,
       handOverMs,

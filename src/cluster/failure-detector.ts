@@ -95,18 +95,18 @@ export class FailureDetector {
   }
 
   /** No failover of this shard depends on such a node, so a node's traffic need not grow with the size of the cluster. */
-private isOnlySampled({ shardId, isMaster, health }: KnownNode): boolean {
-const { view, values } = this.parts.context;
-if (!view.electsInShard || values['cluster-ping-interval'] !== 0 || health !== 'alive') return false;
-return shardId !== view.myself.shardId && (!isMaster || view.areAllSlotsClaimed);
-}
+  private isOnlySampled({ shardId, isMaster, health }: KnownNode): boolean {
+    const { view, values } = this.parts.context;
+    if (!view.electsInShard || values['cluster-ping-interval'] !== 0 || health !== 'alive') return false;
+    return shardId !== view.myself.shardId && (!isMaster || view.areAllSlotsClaimed);
+  }
 
-/** Another node does not reach this one. */
-verify(node: KnownNode): void {
-if (this.isOnlySampled(node) && node.pingSentMs === 0) this.ping(node);
-}
+  /** Another node does not reach this one. */
+  verify(node: KnownNode): void {
+    if (this.isOnlySampled(node) && node.pingSentMs === 0) this.ping(node);
+  }
 
-/** The connection to the node broke. The node owes an answer from now on. */
+  /** The connection to the node broke. The node owes an answer from now on. */
   linkBroken(node: KnownNode, error: Error | null): void {
     const { context, suspicions, deadMasters } = this.parts;
     if (node.membership === 'member') suspicions.pingPending(node);
@@ -129,8 +129,8 @@ if (this.isOnlySampled(node) && node.pingSentMs === 0) this.ping(node);
   pongReported(node: KnownNode, pongReceivedMs: number): void {
     const { nowMs, view, values } = this.parts.context;
     // The rare PINGs also repair what this node knows about the other one's role and slots.
-if (view.electsInShard) return;
-// Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
+    if (view.electsInShard) return;
+    // Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
     const mustNoticeCut =
       values['min-replicas-to-acknowledge'] > 0 && values['cluster-election-delay'] === 'fast';
     if (mustNoticeCut && node === view.myself.master) return;
@@ -238,8 +238,8 @@ if (view.electsInShard) return;
 
   private check(node: KnownNode, nowMs: number): number {
     const { timeoutMs } = this;
-const roundMs = this.isOnlySampled(node) ? this.parts.context.view.nodeCount * SAMPLE_INTERVAL_MS : 0;
-const pingIntervalMs = Math.max(this.pingIntervalMs, UNSAMPLED_ROUNDS * roundMs);
+    const roundMs = this.isOnlySampled(node) ? this.parts.context.view.nodeCount * SAMPLE_INTERVAL_MS : 0;
+    const pingIntervalMs = Math.max(this.pingIntervalMs, UNSAMPLED_ROUNDS * roundMs);
     if (nowMs >= this.linkReplacementMs(node)) this.parts.bus.reconnect(node);
     if (node.pingSentMs === 0 && (node.hasNoAddress || nowMs > node.pongReceivedMs + pingIntervalMs))
       this.ping(node);

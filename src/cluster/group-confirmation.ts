@@ -13,26 +13,28 @@ interface Wait {
   /** Null until the end of the turn, when the records are in the stream. */
   offset: number | null;
   needsBarrier: boolean;
-/** The log must be on disk up to here. Null until the end of the turn. */
-logPosition: number | null;
-readonly run: () => void;
+  /** The log must be on disk up to here. Null until the end of the turn. */
+  logPosition: number | null;
+  readonly run: () => void;
 }
 
 export class GroupConfirmation {
   private readonly waits = new Set<Wait>();
-/** The end of the log when it was first seen with this number of records. */
-private logged = { changeCount: -1, position: 0 };
+  /** The end of the log when it was first seen with this number of records. */
+  private logged = { changeCount: -1, position: 0 };
 
   constructor(
     private readonly view: ClusterView,
     private readonly replication: Replication,
-private readonly records: MoveRecords,
+    private readonly records: MoveRecords,
   ) {}
 
   /** False in a plain shard, and for a master that has no replica to replace it. */
   get isNeeded(): boolean {
     const { group, replicas } = this.replication;
-    return group.isEnabled && (this.view.electsInShard || this.view.myself.replicas.size > 0 || replicas.count > 0);
+    return (
+      group.isEnabled && (this.view.electsInShard || this.view.myself.replicas.size > 0 || replicas.count > 0)
+    );
   }
 
   /** Whether enough members have the stream up to this offset. */
@@ -46,54 +48,58 @@ private readonly records: MoveRecords,
    */
   after(run: () => void): () => void {
     return this.add(run, this.view.electsInShard ? null : 0);
-}
+  }
 
-/** As {@link after}, without an fsync. */
-afterReplication(run: () => void): () => void {
-return this.add(run, 0);
-}
+  /** As {@link after}, without an fsync. */
+  afterReplication(run: () => void): () => void {
+    return this.add(run, 0);
+  }
 
-/** The offsets of the waits mean nothing in the history of another master. */
-roleChanged(): void {
-if (this.view.electsInShard) this.waits.clear();
-}
+  /** The offsets of the waits mean nothing in the history of another master. */
+  roleChanged(): void {
+    if (this.view.electsInShard) this.waits.clear();
+  }
 
   /** Called at the end of each turn. */
   check(): void {
     if (this.waits.size === 0) return;
     for (const wait of [...this.waits]) {
       if (wait.needsBarrier) this.writeBarrier(wait);
-else if ((!this.isNeeded || this.isConfirmed(wait)) && this.waits.delete(wait)) wait.run();
-}
-}
+      else if ((!this.isNeeded || this.isConfirmed(wait)) && this.waits.delete(wait)) wait.run();
+    }
+  }
 
-private add(run: () => void, logPosition: number | null): () => void {
-const wait: Wait = { offset: null, needsBarrier: this.view.electsInShard, logPosition, run };
-if (wait.needsBarrier) this.writeBarrier(wait);
-if (this.isNeeded) this.waits.add(wait);
-else run();
-return () => this.waits.delete(wait);
-}
+  private add(run: () => void, logPosition: number | null): () => void {
+    const wait: Wait = { offset: null, needsBarrier: this.view.electsInShard, logPosition, run };
+    if (wait.needsBarrier) this.writeBarrier(wait);
+    if (this.isNeeded) this.waits.add(wait);
+    else run();
+    return () => this.waits.delete(wait);
+  }
 
-private writeBarrier(wait: Wait): void {
-const { records, replication } = this;
-if (!replication.group.isLeading || records.isStreamFrozen) return;
-wait.needsBarrier = false;
-records.write(BARRIER);
-records.send();
-}
+  private writeBarrier(wait: Wait): void {
+    const { records, replication } = this;
+    if (!replication.group.isLeading || records.isStreamFrozen) return;
+    wait.needsBarrier = false;
+    records.write(BARRIER);
+    records.send();
+  }
 
-private isConfirmed(wait: Wait): boolean {
-const { aof, history } = this.replication;
-wait.offset ??= history.stream.lastWriteOffset;
-wait.logPosition ??= this.syncRecords();
-return this.hasReached(wait.offset) && (wait.logPosition === 0 || !aof.isEnabled || aof.hasSynced(wait.logPosition));
-}
+  private isConfirmed(wait: Wait): boolean {
+    const { aof, history } = this.replication;
+    wait.offset ??= history.stream.lastWriteOffset;
+    wait.logPosition ??= this.syncRecords();
+    return (
+      this.hasReached(wait.offset) &&
+      (wait.logPosition === 0 || !aof.isEnabled || aof.hasSynced(wait.logPosition))
+    );
+  }
 
-/** Returns a position of the log after the last record. */
-private syncRecords(): number {
-const { changeCount } = this.records;
-if (changeCount !== this.logged.changeCount) this.logged = { changeCount, position: this.replication.aof.requestSync() };
-return this.logged.position;
-}
+  /** Returns a position of the log after the last record. */
+  private syncRecords(): number {
+    const { changeCount } = this.records;
+    if (changeCount !== this.logged.changeCount)
+      this.logged = { changeCount, position: this.replication.aof.requestSync() };
+    return this.logged.position;
+  }
 }

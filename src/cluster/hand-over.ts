@@ -169,7 +169,7 @@ export class HandOver implements HandOverWay {
   /** The other masters that are handing over. */
   private get rivals(): KnownNode[] {
     const { context, bus } = this.parts;
-if (context.view.electsInShard) return [];
+    if (context.view.electsInShard) return [];
     return [...context.view.nodes].filter(
       (node) => node.isMaster && node.isPausedForFailover && bus.isConnectedTo(node),
     );
@@ -180,7 +180,7 @@ if (context.view.electsInShard) return [];
     const { context, bus } = this.parts;
     const { view } = context;
     if (view.electsInShard) return true;
-let voters = 0;
+    let voters = 0;
     for (const node of view.nodes) {
       const isThere = node === view.myself || bus.isConnectedTo(node);
       if (isThere && node.isMaster && node.slots.size > 0) voters++;

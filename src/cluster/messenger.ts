@@ -241,12 +241,12 @@ export class Messenger {
   }
 
   private get shardElections(): MessageHeader['shardElections'] {
-const { view, values } = this.parts.context;
-if (!values['cluster-shard-elections']) return 'unsupported';
-return view.electsInShard && view.myself.isMaster && this.parts.group.isLeading ? 'leading' : 'supported';
-}
+    const { view, values } = this.parts.context;
+    if (!values['cluster-shard-elections']) return 'unsupported';
+    return view.electsInShard && view.myself.isMaster && this.parts.group.isLeading ? 'leading' : 'supported';
+  }
 
-private header(body: MessageBody, isForced: boolean): MessageHeader {
+  private header(body: MessageBody, isForced: boolean): MessageHeader {
     const { context, lineage } = this.parts;
     const { view, values } = context;
     const { myself } = view;
@@ -267,7 +267,7 @@ private header(body: MessageBody, isForced: boolean): MessageHeader {
       handicap: myself.handicap,
       isInPreferredZone: myself.isInPreferredZone,
       cannotWrite: this.cannotWrite,
-shardElections: this.shardElections,
+      shardElections: this.shardElections,
       isPaused: view.isPausedForFailover,
       isForced,
       knowsExtensions: 'extensions' in body,

@@ -13,8 +13,8 @@ import { snapshotRecords } from './stock-moves.js';
 
 /** A state that records describe. */
 export interface RecordedState {
-/** The state also has records while no slot moves. */
-readonly isPermanent?: boolean;
+  /** The state also has records while no slot moves. */
+  readonly isPermanent?: boolean;
   /** @param isLive the record comes from the master's stream, and not from a file or from this node */
   apply(record: string, isLive: boolean): void;
   /** The records that make the same state in another dataset. */
@@ -30,8 +30,8 @@ export const BARRIER = 'barrier';
 const IMPORT_KINDS = /^(begin|left|taking|taken|dropped) /;
 
 export class MoveRecords {
-/** Counts the records that change a state. */
-changeCount = 0;
+  /** Counts the records that change a state. */
+  changeCount = 0;
   private readonly states: RecordedState[] = [];
   /** A snapshot is being loaded, or its records have not been applied. */
   private awaitsSnapshot = true;
@@ -69,7 +69,7 @@ changeCount = 0;
 
   /** Adds a record to the present execution unit. */
   write(record: string): void {
-if (record !== BARRIER) this.changeCount++;
+    if (record !== BARRIER) this.changeCount++;
     // Redis logs an error for an unknown option of REPLCONF, but it ignores an unknown capability.
     const words = IMPORT_KINDS.test(record) ? ['SLOT-IMPORT', record] : ['CAPA', SLOT_RECORD_PREFIX + record];
     this.server.propagation.add(0, ['REPLCONF', ...words]);
@@ -121,7 +121,12 @@ if (record !== BARRIER) this.changeCount++;
   private repeat(): void {
     const { server } = this;
     const hasPreamble = server.config.values['aof-use-rdb-preamble'];
-if (this.states.every(({ records, isPermanent }) => records.length === 0 || (isPermanent === true && hasPreamble))) return;
+    if (
+      this.states.every(
+        ({ records, isPermanent }) => records.length === 0 || (isPermanent === true && hasPreamble),
+      )
+    )
+      return;
     server.platform.timers.endOfTurn(() => {
       server.beginTurn();
       const { propagation } = server;

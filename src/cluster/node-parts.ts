@@ -61,9 +61,9 @@ export interface NodeFoundation {
 export interface NodeParts {
   readonly actions: ClusterActions;
   readonly candidate: Candidate;
-readonly committedSlots: CommittedSlots;
-readonly disputes: SlotDisputes;
-readonly shardRole: ShardRole;
+  readonly committedSlots: CommittedSlots;
+  readonly disputes: SlotDisputes;
+  readonly shardRole: ShardRole;
   readonly deadMasters: DeadMasters;
   readonly detector: FailureDetector;
   readonly events: FailoverEventPublisher;
@@ -98,11 +98,19 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const election = new ElectionAttempt(random);
   const records = new MoveRecords(server, replication, persistence);
   const confirmation = new GroupConfirmation(context.view, replication, records);
-const committedSlots = new CommittedSlots(context, records);
+  const committedSlots = new CommittedSlots(context, records);
   const endedImports = new EndedImports(context.view);
   const { slotIndex } = keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
-  const openSlots = new OpenSlots({ server, context, records, committedSlots, endedImports, lineage, slotIndex });
+  const openSlots = new OpenSlots({
+    server,
+    context,
+    records,
+    committedSlots,
+    endedImports,
+    lineage,
+    slotIndex,
+  });
   const messenger = new Messenger({
     logStall: server.logStall,
     context,
@@ -152,8 +160,17 @@ const committedSlots = new CommittedSlots(context, records);
   });
   const recalledSlots = new RecalledSlots(context, bus, messenger);
   const shardEpoch = new ShardEpoch({ context, committedSlots, confirmation, messenger, scheduler });
-const disputes = new SlotDisputes({ server, context, group, shardEpoch, openSlots, endedImports, messenger, scheduler });
-const ownership = new SlotOwnership({
+  const disputes = new SlotDisputes({
+    server,
+    context,
+    group,
+    shardEpoch,
+    openSlots,
+    endedImports,
+    messenger,
+    scheduler,
+  });
+  const ownership = new SlotOwnership({
     context,
     messenger,
     events,
@@ -162,14 +179,29 @@ const ownership = new SlotOwnership({
     leftOverSlots: new LeftOverSlots(context, messenger, group),
     slotDeletion,
     state,
-    endedImports, openSlots, disputes, shardEpoch });
-const shardRole = new ShardRole({ context, replication, role, ownership, committedSlots, shardEpoch, manualFailover, messenger, events, scheduler });
+    endedImports,
+    openSlots,
+    disputes,
+    shardEpoch,
+  });
+  const shardRole = new ShardRole({
+    context,
+    replication,
+    role,
+    ownership,
+    committedSlots,
+    shardEpoch,
+    manualFailover,
+    messenger,
+    events,
+    scheduler,
+  });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const search = new NodeSearch(context, bus, suspicions);
   const voter = new Voter(context, messenger, events);
   const fitness = new MasterFitness(context, group, replication.guard, persistence, detector);
   group.electsInShard = () => context.view.electsInShard;
-group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster;
+  group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
   group.isOnlyClusterNode = () => context.view.nodeCount === 1;
   group.lacksMasters = () => lacksVoters(context.view);
@@ -180,7 +212,11 @@ group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster
     lineage,
     messenger,
     events,
-    role, shardRole, ownership, group, fitness,
+    role,
+    shardRole,
+    ownership,
+    group,
+    fitness,
     consent: new GroupConsent(context, group, scheduler),
     eligibility: new Eligibility(
       context,
@@ -201,7 +237,10 @@ group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster
     messenger,
     membership,
     ownership,
-    role, shardRole, manualFailover, search,
+    role,
+    shardRole,
+    manualFailover,
+    search,
     state,
     voter,
     candidate,
@@ -212,7 +251,9 @@ group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster
     replication,
     records,
     confirmation,
-    openSlots, committedSlots, disputes,
+    openSlots,
+    committedSlots,
+    disputes,
     context,
     messenger,
     ownership,
@@ -246,11 +287,18 @@ group.hasLostMaster = () => !context.view.electsInShard && fitness.hasLostMaster
     group,
     lineage,
     slotMigrations,
-    openSlots, confirmation, committedSlots, disputes, scheduler,
+    openSlots,
+    confirmation,
+    committedSlots,
+    disputes,
+    scheduler,
   });
   return {
     actions,
-    candidate, committedSlots, disputes, shardRole,
+    candidate,
+    committedSlots,
+    disputes,
+    shardRole,
     deadMasters,
     detector,
     events,

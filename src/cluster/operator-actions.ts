@@ -54,8 +54,8 @@ export interface OperatorActionsParts {
   readonly records: MoveRecords;
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
-readonly committedSlots: CommittedSlots;
-readonly disputes: SlotDisputes;
+  readonly committedSlots: CommittedSlots;
+  readonly disputes: SlotDisputes;
   readonly scheduler: WorkScheduler;
 }
 
@@ -91,10 +91,10 @@ export class OperatorActions implements ClusterActions {
   }
 
   get disputes(): SlotDisputes {
-return this.parts.disputes;
-}
+    return this.parts.disputes;
+  }
 
-get changesToSave(): number {
+  get changesToSave(): number {
     return this.parts.context.store.changesToSave;
   }
 
@@ -136,7 +136,7 @@ get changesToSave(): number {
       context.log.warning('This node stays master although acknowledged writes may be lost (user request).');
       group.acceptLoss();
       group.onPromoted();
-this.disputes.concedeAll();
+      this.disputes.concedeAll();
       return;
     }
     manualFailover.begin(kind, acceptsLoss);
@@ -226,7 +226,7 @@ this.disputes.concedeAll();
   }
 
   announceTaking(slot: Slot): void {
-this.parts.committedSlots.reserveNext();
+    this.parts.committedSlots.reserveNext();
     const source = this.view.importingFrom.get(slot);
     if (source !== undefined) this.parts.ownership.endedImports.add(SlotSet.of([slot]), source);
   }

@@ -116,17 +116,19 @@ export class OwnRole {
     const former = myself.master;
     if (former === null) throw new Error('cluster: a node without a master cannot replace it');
     const promotion = peerAndMaster(myself);
-this.becomeMaster(former);
-// A listener may act on the event, so the new role must be on disk first.
-store.whenBindingSaved(() => {
-events.publish({ kind: 'promoted', ...promotion }); events.publishSwitch(former, myself); });
-}
+    this.becomeMaster(former);
+    // A listener may act on the event, so the new role must be on disk first.
+    store.whenBindingSaved(() => {
+      events.publish({ kind: 'promoted', ...promotion });
+      events.publishSwitch(former, myself);
+    });
+  }
 
-/** As {@link replaceMaster}, without the events. */
-becomeMaster(former: KnownNode): void {
-const { context, replication, messenger, manualFailover, lineage, state } = this.parts;
-const { view, store } = context;
-const { myself } = view;
+  /** As {@link replaceMaster}, without the events. */
+  becomeMaster(former: KnownNode): void {
+    const { context, replication, messenger, manualFailover, lineage, state } = this.parts;
+    const { view, store } = context;
+    const { myself } = view;
     view.setMaster(myself, null);
     myself.role = 'master';
     view.setOwnerOfAll(former.slots, myself);
@@ -138,7 +140,6 @@ const { myself } = view;
     store.saveBinding();
     messenger.broadcastPong();
     manualFailover.reset();
-    
   }
 
   /** Makes this node a master that belongs to no shard of the cluster, for CLUSTER RESET. */
@@ -157,7 +158,7 @@ const { myself } = view;
   private forgetShard(): void {
     const { context, group, records, endedImports } = this.parts;
     context.view.electsInShard = false;
-group.leave();
+    group.leave();
     records.clear();
     endedImports.clear();
     context.view.givenAway.clear();

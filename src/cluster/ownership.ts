@@ -41,8 +41,8 @@ export interface SlotOwnershipParts {
   readonly state: StateMonitor;
   readonly endedImports: EndedImports;
   readonly openSlots: OpenSlots;
-readonly disputes: SlotDisputes;
-readonly shardEpoch: ShardEpoch;
+  readonly disputes: SlotDisputes;
+  readonly shardEpoch: ShardEpoch;
 }
 
 export class SlotOwnership {
@@ -78,7 +78,7 @@ export class SlotOwnership {
       return true;
     }
     if (view.electsInShard && sender === view.myself.master) return false;
-const master = view.find(masterId) ?? null;
+    const master = view.find(masterId) ?? null;
     if (sender.isMaster) {
       const demotion = applyDemotion(view, sender, master, configEpoch, slots);
       if (demotion === 'stale') return false;
@@ -156,7 +156,7 @@ const master = view.find(masterId) ?? null;
       `Node ${describeNode(sender)} has given up ${count} imported slots. Taking them again.`,
     );
     this.raiseEpoch();
-context.store.saveBinding();
+    context.store.saveBinding();
     messenger.broadcastPong();
   }
 
@@ -177,8 +177,8 @@ context.store.saveBinding();
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.parts.context;
     if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
-if (view.electsInShard) return this.parts.shardEpoch.raise();
-if (!this.takeNextEpoch()) return;
+    if (view.electsInShard) return this.parts.shardEpoch.raise();
+    if (!this.takeNextEpoch()) return;
     log.verbose(
       `WARNING: configEpoch collision with node ${describeNode(sender)}. ` +
         `Updating my configEpoch to ${view.myself.configEpoch}`,
@@ -192,11 +192,12 @@ if (!this.takeNextEpoch()) return;
     const owner = view.find(update.owner);
     if (owner === undefined) return;
     if (owner === view.myself) {
-      if (view.electsInShard || !this.parts.recalledSlots.accept(update)) log.notice('Discarding UPDATE message about myself.');
+      if (view.electsInShard || !this.parts.recalledSlots.accept(update))
+        log.notice('Discarding UPDATE message about myself.');
       return;
     }
     if (view.electsInShard) this.parts.disputes.noteClaim(owner, update.configEpoch, update.slots);
-if (owner.configEpoch >= update.configEpoch) return;
+    if (owner.configEpoch >= update.configEpoch) return;
     owner.configEpoch = update.configEpoch;
     this.makeMaster(owner, update.slots);
     store.saveBinding();
@@ -207,7 +208,7 @@ if (owner.configEpoch >= update.configEpoch) return;
     const { context, events, role } = this.parts;
     const { view, store, log } = context;
     if (view.electsInShard) return this.applyAnnouncement(claimant, epoch, bitmap);
-const former = view.myMaster;
+    const former = view.myMaster;
     const reopenedCount = this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
     // The claimant tells it again after a crash. A new epoch of the claimant, which it tells first, is binding.
@@ -228,18 +229,18 @@ const former = view.myMaster;
   }
 
   /** With shard elections a claim only tells where to redirect clients. */
-private applyAnnouncement(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
-const { context, events, disputes } = this.parts;
-const { view, store } = context;
-const { myself } = view;
-disputes.noteClaim(claimant, epoch, bitmap);
-if (claimant.shardId === myself.shardId && claimant !== myself.master) return;
-const outcome = applyClaims(view, claimant, epoch, new SlotSet(bitmap).difference(myself.slots).bitmap);
-if (outcome.rebound > 0) store.save('later');
-for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
-}
+  private applyAnnouncement(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+    const { context, events, disputes } = this.parts;
+    const { view, store } = context;
+    const { myself } = view;
+    disputes.noteClaim(claimant, epoch, bitmap);
+    if (claimant.shardId === myself.shardId && claimant !== myself.master) return;
+    const outcome = applyClaims(view, claimant, epoch, new SlotSet(bitmap).difference(myself.slots).bitmap);
+    if (outcome.rebound > 0) store.save('later');
+    for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
+  }
 
-/**
+  /**
    * The node to follow when the master of this node's shard has lost its last slots to a claimant; null: none.
    * @param lostCount the number of these slots
    */
@@ -295,12 +296,12 @@ for (const displaced of outcome.displaced) events.publishSwitch(displaced, claim
   }
 
   /** As {@link bumpEpoch}. With shard elections the epoch is committed first. */
-raiseEpoch(): void {
-if (this.parts.context.view.electsInShard) this.parts.shardEpoch.raise();
-else this.bumpEpoch();
-}
+  raiseEpoch(): void {
+    if (this.parts.context.view.electsInShard) this.parts.shardEpoch.raise();
+    else this.bumpEpoch();
+  }
 
-private takeNextEpoch(): boolean {
+  private takeNextEpoch(): boolean {
     const { view, log } = this.parts.context;
     if (this.hasGranted()) return false;
     const epoch = nextEpoch(view.currentEpoch);

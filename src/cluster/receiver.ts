@@ -42,7 +42,7 @@ export interface ReceiverParts {
   readonly membership: Membership;
   readonly ownership: SlotOwnership;
   readonly role: OwnRole;
-readonly shardRole: ShardRole;
+  readonly shardRole: ShardRole;
   readonly manualFailover: ManualFailover;
   readonly search: NodeSearch;
   readonly state: StateMonitor;
@@ -206,8 +206,8 @@ export class Receiver {
     }
     if (body.type === 'ping' && link.direction === 'from') membership.updateAddress(node, link, header);
     node.shardElections = header.shardElections;
-this.parts.shardRole.handleHeader(node);
-if (ownership.handleRole(node, header)) {
+    this.parts.shardRole.handleHeader(node);
+    if (ownership.handleRole(node, header)) {
       ownership.handleClaims(node, header);
       ownership.resolveCollision(node, header);
     }

@@ -45,10 +45,10 @@ export class Standstill {
   }
 
   /** Starts or stops the timer. With shard elections the lease covers a standstill. */
-update(): void {
-if (this.context.view.electsInShard) return this.close();
-if (this.timer !== null) return;
-this.extendDeadline();
+  update(): void {
+    if (this.context.view.electsInShard) return this.close();
+    if (this.timer !== null) return;
+    this.extendDeadline();
     this.timer = this.server.platform.timers.every(CHECK_INTERVAL_MS, () => {
       // This calls `onStandstill` if the deadline has passed.
       this.server.beginTurn();
@@ -58,7 +58,7 @@ this.extendDeadline();
 
   close(): void {
     this.timer?.cancel();
-this.timer = null;
+    this.timer = null;
     this.server.standstillAtMs = Infinity;
   }
 

@@ -7,7 +7,7 @@ export class StateMonitor {
   constructor(
     private readonly context: NodeContext,
     private readonly serving: ServingState,
-private readonly group: DurableGroup,
+    private readonly group: DurableGroup,
   ) {}
 
   /** A replica may have replaced this master without its knowledge. */
@@ -22,7 +22,7 @@ private readonly group: DurableGroup,
     const wasServing = view.isServing;
     const againMs = this.serving.evaluate(view, nowMs, {
       requiresFullCoverage: values['cluster-require-full-coverage'],
-shardServes: this.shardServes,
+      shardServes: this.shardServes,
       nodeTimeoutMs,
     });
     if (view.isServing !== wasServing) log.notice(`Cluster state changed: ${view.isServing ? 'ok' : 'fail'}`);
@@ -39,17 +39,17 @@ shardServes: this.shardServes,
     this.serving.countAsCutOff(view, nowMs);
   }
 
-/** With shard elections the lease protects each reply, so the other masters do not matter. */
-private get shardServes(): boolean | undefined {
-const { view, values } = this.context;
-const { myself } = view;
-if (!view.electsInShard) {
-const isSpare = myself.isMaster && myself.slots.size + myself.replicas.size === 0;
-return values['cluster-shard-elections'] && isSpare ? true : undefined;
-}
-const { stateName } = this.group;
-// A replica that has lost its master goes on redirecting clients, unless it is cut off from most masters too.
-if (!myself.isMaster) return stateName === 'following' ? true : undefined;
-return stateName !== 'not-leading' || view.isPausedForFailover;
-}
+  /** With shard elections the lease protects each reply, so the other masters do not matter. */
+  private get shardServes(): boolean | undefined {
+    const { view, values } = this.context;
+    const { myself } = view;
+    if (!view.electsInShard) {
+      const isSpare = myself.isMaster && myself.slots.size + myself.replicas.size === 0;
+      return values['cluster-shard-elections'] && isSpare ? true : undefined;
+    }
+    const { stateName } = this.group;
+    // A replica that has lost its master goes on redirecting clients, unless it is cut off from most masters too.
+    if (!myself.isMaster) return stateName === 'following' ? true : undefined;
+    return stateName !== 'not-leading' || view.isPausedForFailover;
+  }
 }

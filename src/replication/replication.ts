@@ -330,7 +330,10 @@ export class Replication {
       offset: () => this.processedOffset,
       acknowledgedOffset: () => this.acknowledged.reachedOffset,
       // After a restart the history tells exactly what a lost dataset has left, and no other copy may have as much.
-      priority: () => this.datasetDefect === null || (this.datasetDefect === 'lost' && !this.group.isDiscarded) ? this.group.configuredPriority : 0,
+      priority: () =>
+        this.datasetDefect === null || (this.datasetDefect === 'lost' && !this.group.isDiscarded)
+          ? this.group.configuredPriority
+          : 0,
       reconnect: () => {
         // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
         // this server hands over to asks on another connection than the one on which this server waits for it.
@@ -340,14 +343,14 @@ export class Replication {
         link.hurry();
       },
       follow: (master) => {
-if (this.clusterNode !== null) return this.clusterNode.follow(master);
+        if (this.clusterNode !== null) return this.clusterNode.follow(master);
         this.follow(master);
         saveRole(server);
       },
       promote: () => {
-if (this.clusterNode !== null) return this.clusterNode.promote();
-this.promote();
-saveRole(server);
+        if (this.clusterNode !== null) return this.clusterNode.promote();
+        this.promote();
+        saveRole(server);
       },
       appendRecord: (text) => {
         history.forgetLoaded();

@@ -48,9 +48,9 @@ const RETURN_LIMIT_MS = 10_000;
 export interface ClusterNode {
   readonly id: () => string;
   readonly judgeMaster: (id: string) => MasterIdentity;
-/** The results of a shard's own election, which change the node's role in the cluster too. */
-readonly follow: (leader: FailoverTarget) => void;
-readonly promote: () => void;
+  /** The results of a shard's own election, which change the node's role in the cluster too. */
+  readonly follow: (leader: FailoverTarget) => void;
+  readonly promote: () => void;
 }
 
 export interface ServerRoleContext {

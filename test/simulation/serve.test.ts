@@ -93,8 +93,12 @@ describe('the master of a shard that needs votes dies, and only node-2 has its l
       at(1300, FOR_GOOD, { kind: 'kill', target: 'node-1' }),
     ];
     const lines: string[] = [];
-    const outcome = withVotesOfMasters(() => run( { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
-      { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) }, ));
+    const outcome = withVotesOfMasters(() =>
+      run(
+        { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
+        { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) },
+      ),
+    );
     expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
     return lines
       .slice(lines.findIndex((line) => line.includes('FAIL message received')))

@@ -55,6 +55,7 @@ class RecordedActions implements ClusterActions {
   } as unknown as ClusterActions['openSlots'];
   readonly records = {} as ClusterActions['records'];
   readonly confirmation = { isNeeded: false } as ClusterActions['confirmation'];
+  readonly disputes = {} as ClusterActions['disputes'];
 
   whenSaved(run: () => void): void {
     run();

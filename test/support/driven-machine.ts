@@ -49,7 +49,7 @@ const FACTS: ServerFacts = {
   address: { host: 'self', port: 6379 },
   replicas: [],
   isClusterNode: false,
-electsInShard: false,
+  electsInShard: false,
   shardAddresses: [],
   isOnlyClusterNode: false,
   mayAppend: true,

@@ -26,7 +26,9 @@ function untilVotersAreDeclared(group: MixedGroup): void {
 }
 
 function electingHosts({ hosts, current }: MixedGroup): string[] {
-return hosts.filter((host) => current.machines.has(host) && current.serverOf(host)?.cluster?.view.electsInShard === true);
+  return hosts.filter(
+    (host) => current.machines.has(host) && current.serverOf(host)?.cluster?.view.electsInShard === true,
+  );
 }
 
 function survivesItsMaster(group: MixedGroup): void {
@@ -188,17 +190,19 @@ test('a cluster is upgraded, although a master fails meanwhile', () => {
   group.start(master, group.worldOf(master));
   group.untilReady();
   expect(electingHosts(group)).toEqual([]);
-for (const host of 'gcdh') group.restart(host); untilVotersAreDeclared(group);
-group.until(() => electingHosts(group).length === group.hosts.length);
-for (const host of group.current.masters) group.current.kill(host);
-group.expectAllWrites(); });
+  for (const host of 'gcdh') group.restart(host);
+  untilVotersAreDeclared(group);
+  group.until(() => electingHosts(group).length === group.hosts.length);
+  for (const host of group.current.masters) group.current.kill(host);
+  group.expectAllWrites();
+});
 
 test('an upgraded cluster elects with votes again when members go back', () => {
-const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
-for (const host of group.hosts) group.restart(host);
-group.until(() => electingHosts(group).length === group.hosts.length);
-const { master } = group;
-for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
-expect(electingHosts(group)).toEqual([]);
-survivesItsMaster(group);
+  const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
+  for (const host of group.hosts) group.restart(host);
+  group.until(() => electingHosts(group).length === group.hosts.length);
+  const { master } = group;
+  for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
+  expect(electingHosts(group)).toEqual([]);
+  survivesItsMaster(group);
 });

@@ -146,7 +146,7 @@ function readHeader(bytes: Buffer): MessageHeader | string {
     handicap: bytes[HeaderAt.ownFlags] >> HANDICAP_SHIFT,
     isInPreferredZone: (bytes[HeaderAt.ownFlags] & OwnFlag.preferredZone) !== 0,
     cannotWrite: (bytes[HeaderAt.ownFlags] & OwnFlag.cannotWrite) !== 0,
-shardElections: shardElectionsIn(bytes[HeaderAt.ownFlags]),
+    shardElections: shardElectionsIn(bytes[HeaderAt.ownFlags]),
     isPaused: (messageFlags & MessageFlag.paused) !== 0,
     isForced: (messageFlags & MessageFlag.forceAck) !== 0,
     knowsExtensions: (messageFlags & MessageFlag.extensions) !== 0,
@@ -154,8 +154,8 @@ shardElections: shardElectionsIn(bytes[HeaderAt.ownFlags]),
 }
 
 function shardElectionsIn(ownFlags: number): MessageHeader['shardElections'] {
-if ((ownFlags & OwnFlag.shardElections) === 0) return 'unsupported';
-return (ownFlags & OwnFlag.leadsShard) === 0 ? 'supported' : 'leading';
+  if ((ownFlags & OwnFlag.shardElections) === 0) return 'unsupported';
+  return (ownFlags & OwnFlag.leadsShard) === 0 ? 'supported' : 'leading';
 }
 
 function readBody(bytes: Buffer, type: MessageType, unknownExtensions: number[]): MessageBody | string {

@@ -90,7 +90,9 @@ function writeHeader(bytes: Buffer, header: MessageHeader): void {
   bytes[HeaderAt.ownFlags] =
     (header.handicap << HANDICAP_SHIFT) |
     (header.isInPreferredZone ? OwnFlag.preferredZone : 0) |
-    (header.cannotWrite ? OwnFlag.cannotWrite : 0) | (header.shardElections === 'unsupported' ? 0 : OwnFlag.shardElections) | (header.shardElections === 'leading' ? OwnFlag.leadsShard : 0);
+    (header.cannotWrite ? OwnFlag.cannotWrite : 0) |
+    (header.shardElections === 'unsupported' ? 0 : OwnFlag.shardElections) |
+    (header.shardElections === 'leading' ? OwnFlag.leadsShard : 0);
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {

@@ -70,7 +70,7 @@ export interface MessageHeader {
   readonly handicap: number;
   /** The sender refuses writes, because its disk does not take them, or its durable shard does not confirm them. */
   readonly cannotWrite: boolean;
-readonly shardElections: ShardElections;
+  readonly shardElections: ShardElections;
   /** The sender understands ping extensions. */
   readonly knowsExtensions: boolean;
 }

@@ -8,7 +8,8 @@ import {
   slotArgument,
   subcommand,
   type SubcommandContext,
-  whenCommitted, type ClusterSubcommand,
+  whenCommitted,
+  type ClusterSubcommand,
 } from './subcommand.js';
 
 type Change = 'add' | 'delete';

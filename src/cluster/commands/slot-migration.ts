@@ -14,7 +14,8 @@ import {
   nodeArgument,
   slotArgument,
   subcommand,
-  whenCommitted, whenConfirmed,
+  whenCommitted,
+  whenConfirmed,
   type ClusterSubcommand,
   type SubcommandContext,
 } from './subcommand.js';
@@ -198,7 +199,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     return;
   }
   if (action === 'held') return replyHeld(client, args, context);
-const isBegin = action === 'begin';
+  const isBegin = action === 'begin';
   const slots = parseRanges(args.slice(isBegin ? 5 : 4).join(' '));
   if (slots === null || (!isBegin && action !== 'outcome') || !/^[0-9a-f]{40}$/.test(args[3] ?? '')) {
     reply.error(SYNTAX_ERROR);
@@ -206,7 +207,8 @@ const isBegin = action === 'begin';
   }
   if (!isBegin) {
     if (!actions.view.myself.isMaster) reply.error('ERR This node is not a master');
-    else if (imports.outcomeOf(args[3], slots)) whenCommitted(client, context, () => reply.bulk(String(actions.view.myself.configEpoch)));
+    else if (imports.outcomeOf(args[3], slots))
+      whenCommitted(client, context, () => reply.bulk(String(actions.view.myself.configEpoch)));
     // No successor of this master may take the slots after this answer.
     else whenConfirmed(client, context, () => reply.nullBulk());
     return;
@@ -222,11 +224,13 @@ const isBegin = action === 'begin';
 }
 
 function replyHeld(client: Client, args: readonly string[], context: SubcommandContext): void {
-const { view, disputes } = context.actions;
-const slots = parseRanges(args.slice(3).join(' '));
-if (slots === null) return client.reply.error(SYNTAX_ERROR);
-if (!view.myself.isMaster) return client.reply.error('ERR This node is not a master');
-// The confirmation covers only the slots that are held before it.
-const held = disputes.heldAmong(slots);
-whenConfirmed(client, context, () => client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(disputes.heldAmong(held))}`));
+  const { view, disputes } = context.actions;
+  const slots = parseRanges(args.slice(3).join(' '));
+  if (slots === null) return client.reply.error(SYNTAX_ERROR);
+  if (!view.myself.isMaster) return client.reply.error('ERR This node is not a master');
+  // The confirmation covers only the slots that are held before it.
+  const held = disputes.heldAmong(slots);
+  whenConfirmed(client, context, () =>
+    client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(disputes.heldAmong(held))}`),
+  );
 }

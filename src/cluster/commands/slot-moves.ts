@@ -14,7 +14,8 @@ import {
   slotArgument,
   SLOTS_ARE_GRANTED,
   subcommand,
-  whenCommitted, whenConfirmed,
+  whenCommitted,
+  whenConfirmed,
   type SubcommandContext,
   type ClusterSubcommand,
 } from './subcommand.js';
@@ -158,9 +159,9 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
     return;
   }
   const isOwnChange = owner === view.myself || view.ownerOf(slot) === view.myself;
-context.actions.setSlotOwner(slot, owner);
-if (isOwnChange) whenCommitted(client, context, () => client.reply.ok());
-else client.reply.ok();
+  context.actions.setSlotOwner(slot, owner);
+  if (isOwnChange) whenCommitted(client, context, () => client.reply.ok());
+  else client.reply.ok();
 }
 
 /** The source gives the slot up when it hears the claim. So every possible successor of this master must know of it before. */

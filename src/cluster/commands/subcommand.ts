@@ -83,8 +83,8 @@ export function whenConfirmed(client: Client, context: SubcommandContext, reply:
 
 /** As {@link whenConfirmed}, for a reply about the ownership of slots. That is in the records only with shard elections. */
 export function whenCommitted(client: Client, context: SubcommandContext, reply: () => void): void {
-if (context.actions.view.electsInShard) whenConfirmed(client, context, reply);
-else reply();
+  if (context.actions.view.electsInShard) whenConfirmed(client, context, reply);
+  else reply();
 }
 
 /** Parses a slot; null after an error. */

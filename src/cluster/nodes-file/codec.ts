@@ -55,7 +55,7 @@ export function formatNodesFile(view: ClusterView): string {
   const given =
     view.givenAway.size === 0 ? '' : ` ${GIVEN_AWAY} ${formatRanges(view.givenAway).replaceAll(' ', ',')}`;
   const elections = view.electsInShard ? ` ${SHARD_ELECTIONS} 1` : '';
-return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}${elections}\n`;
+  return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}${elections}\n`;
 }
 
 /** The text after the address: the host name and the auxiliary fields of 7.2. */
@@ -106,7 +106,7 @@ function readVariables(view: ClusterView, line: string): void {
       view.datasetShardId = value;
     }
     if (name === SHARD_ELECTIONS) view.electsInShard = value === '1';
-if (name === GIVEN_AWAY) {
+    if (name === GIVEN_AWAY) {
       const slots = parseRanges(value.replaceAll(',', ' '));
       if (slots === null) throw new CorruptNodesFile(line);
       view.givenAway.addAll(slots.difference(view.myMaster?.slots ?? view.myself.slots));

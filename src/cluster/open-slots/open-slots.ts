@@ -26,7 +26,7 @@ export interface OpenSlotsParts {
   readonly server: Server;
   readonly context: NodeContext;
   readonly records: MoveRecords;
-readonly committedSlots: CommittedSlots;
+  readonly committedSlots: CommittedSlots;
   readonly endedImports: EndedImports;
   readonly lineage: Lineage;
   readonly slotIndex: SlotIndex;
@@ -72,8 +72,8 @@ export class OpenSlots {
     const { context, endedImports } = this.parts;
     const { view } = context;
     if (!view.myself.isMaster) return;
-this.takeImported();
-for (const { kind, peerId, slots } of this.recorded.groups) {
+    this.takeImported();
+    for (const { kind, peerId, slots } of this.recorded.groups) {
       const source = kind === 'imported' ? this.masterOf(peerId) : null;
       if (source !== null) endedImports.add(slots.intersection(view.myself.slots), source);
     }
@@ -83,7 +83,7 @@ for (const { kind, peerId, slots } of this.recorded.groups) {
 
   /** This replica replaces its master. */
   takeOver(): void {
-this.takeImported();
+    this.takeImported();
     for (const group of this.recorded.groups) {
       for (const [owner, slots] of this.parts.context.view.byOwner(group.slots))
         this.reopen({ ...group, slots }, owner);
@@ -124,8 +124,8 @@ this.takeImported();
     const { context, records } = this.parts;
     const { view } = context;
     const { changedMoves } = view;
-// A successor that sees a slot closed must also see who has it.
-this.parts.committedSlots.record();
+    // A successor that sees a slot closed must also see who has it.
+    this.parts.committedSlots.record();
     if (!view.myself.isMaster) this.targetCopies.forget();
     if (records.isStreamFrozen || (changedMoves.size === 0 && !this.targetCopies.hasChanges)) return;
     if (view.myself.isMaster) {
@@ -138,17 +138,17 @@ this.parts.committedSlots.record();
   }
 
   /** With shard elections the record alone ends an import, because the reply to CLUSTER SETSLOT has waited only for that. */
-private takeImported(): void {
-const { view } = this.parts.context;
-if (!view.electsInShard) return;
-for (const { slots } of this.recorded.groups.filter(({ kind }) => kind === 'imported')) {
-for (const slot of slots) view.importingFrom.delete(slot);
-view.setOwnerOfAll(slots, view.myself);
-}
-this.parts.committedSlots.record();
-}
+  private takeImported(): void {
+    const { view } = this.parts.context;
+    if (!view.electsInShard) return;
+    for (const { slots } of this.recorded.groups.filter(({ kind }) => kind === 'imported')) {
+      for (const slot of slots) view.importingFrom.delete(slot);
+      view.setOwnerOfAll(slots, view.myself);
+    }
+    this.parts.committedSlots.record();
+  }
 
-/**
+  /**
    * The log can also be newer than nodes.conf, because clients are sent to the target before that file is written. A source that
    * forgot the move would deny the keys that they have written there. A snapshot may be far too old to be trusted so.
    */

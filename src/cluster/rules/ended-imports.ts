@@ -24,11 +24,11 @@ export class EndedImports {
   }
 
   /** An import was opened again, or is about to end. */
-get hasReopened(): boolean {
-return this.among(SlotSet.of(this.view.importingFrom.keys())).size > 0;
-}
+  get hasReopened(): boolean {
+    return this.among(SlotSet.of(this.view.importingFrom.keys())).size > 0;
+  }
 
-add(slots: SlotSet, source: KnownNode): void {
+  add(slots: SlotSet, source: KnownNode): void {
     if (slots.size === 0) return;
     for (const node of [source, ...source.replicas]) {
       if (node !== source && !node.isUsable) continue;

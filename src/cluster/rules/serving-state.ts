@@ -16,8 +16,8 @@ const LONGEST_REJOIN_MS = 5000;
 export interface ServingRules {
   readonly requiresFullCoverage: boolean;
   readonly nodeTimeoutMs: number;
-/** Whether this node's own shard lets it serve. Without it the majority of the masters decides. */
-readonly shardServes?: boolean;
+  /** Whether this node's own shard lets it serve. Without it the majority of the masters decides. */
+  readonly shardServes?: boolean;
 }
 
 export class ServingState {
@@ -52,12 +52,12 @@ export class ServingState {
     const masters = countMasters(view);
     view.size = masters.count;
     const isCovered = !rules.requiresFullCoverage || masters.covered === SLOT_COUNT;
-if (rules.shardServes !== undefined) {
-this.isCutOff = false;
-view.isServing = rules.shardServes && isCovered && view.size > 0;
-return null;
-}
-const isMaster = view.myself.isMaster;
+    if (rules.shardServes !== undefined) {
+      this.isCutOff = false;
+      view.isServing = rules.shardServes && isCovered && view.size > 0;
+      return null;
+    }
+    const isMaster = view.myself.isMaster;
     const graceEndMs = this.isNew ? -Infinity : this.firstLookMs + START_GRACE_MS;
     if (isMaster && !view.isServing && nowMs < graceEndMs) return graceEndMs;
     const isInMinority = masters.alive < majorityOf(view.size);

@@ -56,7 +56,11 @@ export class CommittedSlots {
 
   /** Records a change of this master's slots. */
   record(): void {
-    if (this.isRecording && this.recorded.owned?.slots.equals(this.context.view.myself.slots.bitmap) === false) this.writeOwned();
+    if (
+      this.isRecording &&
+      this.recorded.owned?.slots.equals(this.context.view.myself.slots.bitmap) === false
+    )
+      this.writeOwned();
   }
 
   /** Once this record is committed, each successor takes a greater epoch than this one. */
@@ -103,7 +107,9 @@ export class CommittedSlots {
 
   private writeOwned(reserved = NO_EPOCH): void {
     const { configEpoch: epoch, slots } = this.context.view.myself;
-    const reservedEpoch = [epoch, reserved, this.recorded.owned?.reservedEpoch ?? NO_EPOCH].reduce(laterEpoch);
+    const reservedEpoch = [epoch, reserved, this.recorded.owned?.reservedEpoch ?? NO_EPOCH].reduce(
+      laterEpoch,
+    );
     this.write(ownedRecord({ epoch, reservedEpoch, slots }));
   }
 

@@ -32,7 +32,8 @@ export class OwnershipRecords implements RecordedState {
     if (kind !== 'owned' && kind !== UNOWNED) return;
     const [epoch, reservedEpoch] = [parseEpoch(first), parseEpoch(second)];
     const slots = ranges.length === 0 ? new SlotSet() : parseRanges(ranges.join(' '));
-    this.owned = epoch === null || reservedEpoch === null || slots === null ? null : { epoch, reservedEpoch, slots };
+    this.owned =
+      epoch === null || reservedEpoch === null || slots === null ? null : { epoch, reservedEpoch, slots };
     if (isLive) this.onLive(this.owned !== null);
   }
 

@@ -57,7 +57,7 @@ export class ShardRole {
     const { context, committedSlots, role, messenger, events, manualFailover, shardEpoch } = this.parts;
     const { myself } = context.view;
     const former = myself.master;
-    if (!this.hasStarted || former === null) return;
+    if (!this.hasStarted || !context.view.electsInShard || former === null) return;
     const [master, peer, forced] = [peerReference(former), peerReference(myself), manualFailover.isReady];
     events.publish({ kind: 'attempt-started', master, reasons: 'its shard has elected it' });
     myself.configEpoch = laterEpoch(myself.configEpoch, former.configEpoch);
@@ -79,7 +79,12 @@ export class ShardRole {
     const { view } = context;
     // A node that has lost its disk leaves an entry with the same address.
     const leader = [...view.nodes]
-      .filter((node) => this.isOfShard(node) && [node.host, node.hostname].includes(host) && replicationPortOf(node, view) === port)
+      .filter(
+        (node) =>
+          this.isOfShard(node) &&
+          [node.host, node.hostname].includes(host) &&
+          replicationPortOf(node, view) === port,
+      )
       .sort((a, b) => b.dataReceivedMs - a.dataReceivedMs)
       .at(0);
     if (!this.hasStarted || leader === undefined) return;
@@ -95,8 +100,15 @@ export class ShardRole {
     const { myself, electsInShard } = context.view;
     const { group, role } = replication;
     // Such a master sends no heartbeats, and does not maintain the record.
-if (sender === myself.master && sender.shardElections === 'unsupported') this.parts.committedSlots.setRule(false);
-if (!this.hasStarted || sender.shardElections !== 'leading' || !this.isOfShard(sender) || sender === myself.master) return;
+    if (sender === myself.master && sender.shardElections === 'unsupported')
+      this.parts.committedSlots.setRule(false);
+    if (
+      !this.hasStarted ||
+      sender.shardElections !== 'leading' ||
+      !this.isOfShard(sender) ||
+      sender === myself.master
+    )
+      return;
     const hasLeader = group.isLeading || role?.link.isUp === true || role?.link.stateName === 'sync';
     const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
     const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
@@ -169,7 +181,9 @@ if (!this.hasStarted || sender.shardElections !== 'leading' || !this.isOfShard(s
   private observeGroup(): void {
     const { replication, scheduler } = this.parts;
     const { stateName, record } = replication.group;
-    const links = replication.replicas.list.flatMap(({ memberId, client }) => (memberId === null ? [] : client.id));
+    const links = replication.replicas.list.flatMap(({ memberId, client }) =>
+      memberId === null ? [] : client.id,
+    );
     const state = `${stateName} ${record?.term.number} ${record?.members.length} ${links.join()}`;
     if (state !== this.groupState) scheduler.wake();
     this.groupState = state;

@@ -36,10 +36,10 @@ export class ForeignKeys {
     const { view } = context;
     for (const mark of this.marks.all) {
       if (mark.epoch === null) continue;
-if (view.electsInShard) {
-this.completeTaking(mark, mark.epoch);
-continue;
-}
+      if (view.electsInShard) {
+        this.completeTaking(mark, mark.epoch);
+        continue;
+      }
       for (const [source, share] of this.sharesOfSource(mark)) {
         // The source has given up waiting, and has gone on with the slots.
         if (source.id === mark.owner && source.configEpoch > mark.epoch) continue;
@@ -50,16 +50,19 @@ continue;
   }
 
   /** With shard elections the record alone decides, because the source keeps the slots only after this shard has revoked it. */
-private completeTaking({ name, owner, slots }: ImportMark, epoch: Epoch): void {
-const { context: { view }, committedSlots } = this.parts;
-if (committedSlots.hasTaken(name)) return;
-view.ledger.observe(epoch);
-view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);
-view.setOwnerOfAll(slots, view.myself);
-committedSlots.noteTaken(name, owner);
-}
+  private completeTaking({ name, owner, slots }: ImportMark, epoch: Epoch): void {
+    const {
+      context: { view },
+      committedSlots,
+    } = this.parts;
+    if (committedSlots.hasTaken(name)) return;
+    view.ledger.observe(epoch);
+    view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);
+    view.setOwnerOfAll(slots, view.myself);
+    committedSlots.noteTaken(name, owner);
+  }
 
-/** The slots of an import that still belong to the source's shard, by their owners. */
+  /** The slots of an import that still belong to the source's shard, by their owners. */
   private sharesOfSource({ slots, owner }: ImportMark): Map<KnownNode, SlotSet> {
     const { view } = this.parts.context;
     const shardId = view.find(toNodeId(owner))?.shardId;
@@ -104,8 +107,8 @@ committedSlots.noteTaken(name, owner);
       if (owner === view.myself || view.importingFrom.has(slot) || view.givenAway.has(slot)) continue;
       if (server.keyspace.hiddenSlots?.has(slot) === true) continue;
       // Keys alone give no right to a slot that the shard's record lacks.
-if (owner === null && view.electsInShard) continue;
-if (owner === null) {
+      if (owner === null && view.electsInShard) continue;
+      if (owner === null) {
         log.warning(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
         view.setOwner(slot, view.myself);
       } else {

@@ -22,8 +22,8 @@ export interface MigrationParts {
   readonly records: MoveRecords;
   readonly confirmation: GroupConfirmation;
   readonly openSlots: OpenSlots;
-readonly committedSlots: CommittedSlots;
-readonly disputes: SlotDisputes;
+  readonly committedSlots: CommittedSlots;
+  readonly disputes: SlotDisputes;
   readonly context: NodeContext;
   readonly messenger: Messenger;
   readonly ownership: SlotOwnership;

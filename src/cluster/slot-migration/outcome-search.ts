@@ -19,15 +19,15 @@ export interface OutcomeListener {
 
 export class OutcomeSearch {
   private readonly grantedMs: number;
-private readonly denyingShards = new Set<string>();
-private isHurried = false;
+  private readonly denyingShards = new Set<string>();
+  private isHurried = false;
   private question: SlotQuestion | null = null;
 
   constructor(
     private readonly parts: MigrationParts,
     private readonly entry: { readonly name: string; readonly ranges: string },
     /** Undefined if that node has been forgotten. */
-private readonly target: KnownNode | undefined,
+    private readonly target: KnownNode | undefined,
     private readonly listener: OutcomeListener,
   ) {
     this.grantedMs = parts.context.nowMs;
@@ -42,7 +42,8 @@ private readonly target: KnownNode | undefined,
     // After this time the target cannot take the slots any more. The clocks of two nodes may differ a little in speed.
     const limitMs = 2 * grantLimitMs(nodeTimeoutMs);
     if ((elapsedMs < limitMs && !this.isHurried) || this.question !== null) return;
-if (target === undefined || (view.electsInShard && view.find(target.id) !== target)) return this.askAllShards();
+    if (target === undefined || (view.electsInShard && view.find(target.id) !== target))
+      return this.askAllShards();
     const successor = shardMasterOf(view, target);
     const isMember = view.find(target.id) === target;
     const mayKeep = mayKeepSlots({
@@ -81,12 +82,17 @@ if (target === undefined || (view.electsInShard && view.find(target.id) !== targ
 
   private ask(node: KnownNode, onDenied: () => void): void {
     const { name, ranges } = this.entry;
-    this.question = new SlotQuestion(this.parts.server, node, ['OUTCOME', name, ...ranges.split(' ')], (reply) => {
-      this.question = null;
-      const epoch = typeof reply === 'string' ? parseEpoch(reply) : null;
-      if (reply === null) onDenied();
-      else if (epoch !== null) this.listener.onTaken(node, epoch);
-    });
+    this.question = new SlotQuestion(
+      this.parts.server,
+      node,
+      ['OUTCOME', name, ...ranges.split(' ')],
+      (reply) => {
+        this.question = null;
+        const epoch = typeof reply === 'string' ? parseEpoch(reply) : null;
+        if (reply === null) onDenied();
+        else if (epoch !== null) this.listener.onTaken(node, epoch);
+      },
+    );
   }
 
   close(): void {

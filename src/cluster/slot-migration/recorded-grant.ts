@@ -25,15 +25,18 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
   private inherited: { readonly slots: SlotSet; readonly search: OutcomeSearch } | null = null;
 
   /** @param onLeft the target has taken the slots of an inherited grant */
-constructor(private readonly parts: MigrationParts, private readonly onLeft: (grant: Grant, slots: SlotSet) => void) {
+  constructor(
+    private readonly parts: MigrationParts,
+    private readonly onLeft: (grant: Grant, slots: SlotSet) => void,
+  ) {
     parts.records.add(this);
   }
 
   get slots(): SlotSet {
-return parseRanges(this.grant?.ranges ?? '') ?? new SlotSet();
-}
+    return parseRanges(this.grant?.ranges ?? '') ?? new SlotSet();
+  }
 
-get isInherited(): boolean {
+  get isInherited(): boolean {
     return this.inherited !== null;
   }
 
@@ -80,7 +83,7 @@ get isInherited(): boolean {
     log.warning(`Slots ${grant.ranges} were granted to ${grant.targetId}. Asking whether it has them.`);
     view.slotsInDoubt = slots;
     this.inherited = { slots, search: new OutcomeSearch(parts, grant, target, this) };
-this.inherited.search.hurry();
+    this.inherited.search.hurry();
   }
 
   /** Called ten times a second. */
@@ -101,9 +104,9 @@ this.inherited.search.hurry();
 
   onTaken(owner: KnownNode): void {
     const { inherited, grant } = this;
-if (inherited === null || grant === null) return;
-this.parts.ownership.giveUp(inherited.slots, owner);
-this.onLeft(grant, inherited.slots);
+    if (inherited === null || grant === null) return;
+    this.parts.ownership.giveUp(inherited.slots, owner);
+    this.onLeft(grant, inherited.slots);
     this.parts.scheduler.wake();
     this.settle();
   }

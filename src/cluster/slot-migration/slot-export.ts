@@ -143,7 +143,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   /** The target has the slots. Its claim may still be on the way over the bus. */
   onTaken(owner: KnownNode, epoch: Epoch): void {
     const { context, ownership, scheduler } = this.parts;
-if (context.view.electsInShard) ownership.giveUp(this.slots, owner);
+    if (context.view.electsInShard) ownership.giveUp(this.slots, owner);
     const slots = owner.slots.copy();
     slots.addAll(this.slots);
     ownership.handleUpdate({ type: 'update', owner: owner.id, configEpoch: epoch, slots: slots.bitmap });
@@ -199,7 +199,7 @@ if (context.view.electsInShard) ownership.giveUp(this.slots, owner);
         this.askProgress();
         return;
       case 'ask-outcome':
-this.search?.hurry();
+        this.search?.hurry();
         context.log.warning(
           'The connection broke after slots were granted. Asking whether the target has them.',
         );

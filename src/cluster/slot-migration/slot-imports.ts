@@ -26,8 +26,8 @@ interface SlotImport {
   readonly errorsBefore: number;
   state: ImportState;
   preparedMs: number;
-/** The durable group has confirmed the record that this node takes the slots. */
-isConfirmed: boolean;
+  /** The durable group has confirmed the record that this node takes the slots. */
+  isConfirmed: boolean;
   /** The replicas should have the stream up to here before this node takes the slots. */
   offset: number;
 }
@@ -100,8 +100,8 @@ export class SlotImports {
       dataset: server.keyspace.databases[0].table,
       errorsBefore: client.reply.errorCount,
       state: 'receiving-snapshot',
-isConfirmed: false,
-preparedMs: 0,
+      isConfirmed: false,
+      preparedMs: 0,
       offset: 0,
     });
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
@@ -145,7 +145,7 @@ preparedMs: 0,
     server.propagation.endUnit(true);
     found.offset = replication.history.offset;
     replication.turnEnd.requestAcks();
-this.parts.confirmation.after(() => (found.isConfirmed = true));
+    this.parts.confirmation.after(() => (found.isConfirmed = true));
   }
 
   /**
@@ -204,8 +204,8 @@ this.parts.confirmation.after(() => (found.isConfirmed = true));
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
     if (this.parts.committedSlots.hasTaken(name)) return true;
-if (view.electsInShard) return this.parts.disputes.heldAmong(slots).size > 0;
-const { endedImports } = this.parts.ownership;
+    if (view.electsInShard) return this.parts.disputes.heldAmong(slots).size > 0;
+    const { endedImports } = this.parts.ownership;
     // The source's successor may have outbid this node.
     return slots.difference(view.myself.slots).isSubsetOf(endedImports.among(slots));
   }
@@ -233,7 +233,7 @@ const { endedImports } = this.parts.ownership;
     view.setOwnerOfAll(mark.slots, myself);
     for (const slot of mark.slots) view.takenAtEpoch.set(slot, myself.configEpoch);
     this.parts.committedSlots.noteTaken(mark.name, mark.owner);
-openSlots.record();
+    openSlots.record();
     this.change(taken, 'success');
     this.foreignKeys.marks.reveal(mark);
     store.saveBinding();
@@ -250,8 +250,8 @@ openSlots.record();
 
   private refuse(refused: SlotImport, reason: string): void {
     // A successor takes the slots unless the revocation is committed. This error makes the source ask for the outcome.
-const isOpen = this.parts.context.view.electsInShard && refused.mark.epoch !== null;
-refused.input.answer((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} ${reason}`));
+    const isOpen = this.parts.context.view.electsInShard && refused.mark.epoch !== null;
+    refused.input.answer((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} ${reason}`));
     this.abort(refused, reason);
   }
 
@@ -287,7 +287,7 @@ refused.input.answer((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} $
       state: found.state,
       elapsedMs: nowMs - found.preparedMs,
       // A durable source never takes its slots back without asking.
-limitMs: view.electsInShard ? Infinity : grantLimitMs(nodeTimeoutMs),
+      limitMs: view.electsInShard ? Infinity : grantLimitMs(nodeTimeoutMs),
       isMaster: view.myself.isMaster && server.role === 'master',
       isServing: view.isServing,
       isSourceOwner: this.isSourceOwner(found),

@@ -30,7 +30,7 @@ export class SlotMigrations {
   constructor(private readonly parts: MigrationParts) {
     const { server } = parts;
     this.grant = new RecordedGrant(parts, (grant, slots) => this.dropLeft(grant, slots));
-parts.disputes.grantedSlots = () => this.grant.slots;
+    parts.disputes.grantedSlots = () => this.grant.slots;
     this.imports = new SlotImports(
       parts,
       (entry) => this.add(entry),
@@ -73,7 +73,7 @@ parts.disputes.grantedSlots = () => this.grant.slots;
     const { foreignKeys } = this.imports;
     records.takeLoaded();
     if (!context.view.myself.isMaster) return;
-if (context.view.electsInShard) foreignKeys.claimTaken();
+    if (context.view.electsInShard) foreignKeys.claimTaken();
     foreignKeys.keepUnexplained();
     openSlots.start();
     this.grant.inherit();
@@ -187,11 +187,11 @@ if (context.view.electsInShard) foreignKeys.claimTaken();
   }
 
   private dropLeft({ name, targetId }: Grant, slots: SlotSet): void {
-const { foreignKeys } = this.imports;
-foreignKeys.drop(foreignKeys.mark('left', name, targetId, slots));
-}
+    const { foreignKeys } = this.imports;
+    foreignKeys.drop(foreignKeys.mark('left', name, targetId, slots));
+  }
 
-private add(entry: MigrationEntry): void {
+  private add(entry: MigrationEntry): void {
     this.entries.unshift(entry);
     if (this.entries.length <= MAX_ENDED) return;
     const isOver = ({ state }: MigrationEntry): boolean =>

@@ -10,19 +10,19 @@ const TIMEOUT_MS = 1000;
 export class SlotQuestion implements ImportLinkOwner {
   private readonly link: ImportLink;
   private readonly timer: Timer;
-/** Elsewhere the user of replication may lack the right to ask. */
-private readonly checksId: boolean;
+  /** Elsewhere the user of replication may lack the right to ask. */
+  private readonly checksId: boolean;
 
   constructor(
     server: Server,
     private readonly node: KnownNode,
     /** The arguments of CLUSTER IMPORTSLOTS. */
-private readonly words: readonly string[],
-/** Gets undefined if the node refuses or does not answer. */
+    private readonly words: readonly string[],
+    /** Gets undefined if the node refuses or does not answer. */
     private readonly onAnswer: (reply: Reply | undefined) => void,
   ) {
     this.checksId = server.config.values['cluster-shard-elections'];
-this.timer = server.platform.timers.after(TIMEOUT_MS, () => {
+    this.timer = server.platform.timers.after(TIMEOUT_MS, () => {
       server.beginTurn();
       this.end(undefined);
       server.scheduleTurnEnd();
@@ -37,10 +37,11 @@ this.timer = server.platform.timers.after(TIMEOUT_MS, () => {
 
   onReady(): void {
     // A new node at the same address would deny slots that the shard has.
-if (this.checksId) this.link.send(['CLUSTER', 'MYID'], (id) => {
-if (id !== this.node.id) this.end(undefined);
-});
-this.link.ask(this.words, (reply) => this.end(reply));
+    if (this.checksId)
+      this.link.send(['CLUSTER', 'MYID'], (id) => {
+        if (id !== this.node.id) this.end(undefined);
+      });
+    this.link.ask(this.words, (reply) => this.end(reply));
   }
 
   onRefused(): void {

@@ -55,8 +55,8 @@ export class ClusterView {
    */
   datasetShardId: string | null = null;
   /** This node's shard elects by itself, and its slots are part of its replicated data (shard-elections/). */
-electsInShard = false;
-/** This master has paused writes for a manual failover, so that its offset does not change. */
+  electsInShard = false;
+  /** This master has paused writes for a manual failover, so that its offset does not change. */
   isPausedForFailover = false;
   /** `cluster_size`: masters with at least one slot, as counted by the last evaluation of the state. */
   size = 0;
@@ -101,11 +101,11 @@ electsInShard = false;
   }
 
   /** Each slot has an owner that still claims it. */
-get areAllSlotsClaimed(): boolean {
-return this.unassigned.size + this.unclaimed.size === 0;
-}
+  get areAllSlotsClaimed(): boolean {
+    return this.unassigned.size + this.unclaimed.size === 0;
+  }
 
-get nodeCount(): number {
+  get nodeCount(): number {
     return this.nodesById.size;
   }
 

@@ -57,8 +57,8 @@ export class KnownNode {
   isInPreferredZone = false;
   /** Its `durable-handicap`. */
   handicap = 0;
-/** From its last message; null before the first one. */
-shardElections: ShardElections | null = null;
+  /** From its last message; null before the first one. */
+  shardElections: ShardElections | null = null;
   /** Since when it has said that its disk does not take writes; 0: it does. */
   unwritableSinceMs = 0;
   /** Its last message said that it waits for a replica to take over. */

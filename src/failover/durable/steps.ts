@@ -106,8 +106,8 @@ export interface ServerFacts {
   readonly replicas: readonly ReplicaLink[];
   /** The cluster tells its nodes which master to follow. */
   readonly isClusterNode: boolean;
-/** The node's shard needs no votes of other shards (`cluster-shard-elections`). */
-readonly electsInShard: boolean;
+  /** The node's shard needs no votes of other shards (`cluster-shard-elections`). */
+  readonly electsInShard: boolean;
   /** The addresses of the other nodes of this shard, as the cluster knows them. */
   readonly shardAddresses: readonly MemberAddress[];
   readonly isOnlyClusterNode: boolean;

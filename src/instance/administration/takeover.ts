@@ -26,7 +26,10 @@ export function takeOver(
   const isElecting = group.machine.isCampaigning || group.promisedOtherForMs < CANDIDATE_MS;
   if (server.role === 'master' || group.record?.term.number !== term || isElecting) return;
   const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
-  const silentMs = cluster === null || cluster.view.electsInShard ? group.silence.masterSilentMs : server.steadyNowMs - pingSentMs;
+  const silentMs =
+    cluster === null || cluster.view.electsInShard
+      ? group.silence.masterSilentMs
+      : server.steadyNowMs - pingSentMs;
   const isOccupied = server.shutdown.isInProgress || server.suspension.isActive;
   if (isOccupied || (!isMasterAlive && silentMs > SILENCE_MS)) return;
   server.log.warning('Most members have bad links to the master. This server tries to take over.');

@@ -65,7 +65,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   shardAddresses: () => readonly MemberAddress[] = () => [];
   isOnlyClusterNode: () => boolean = () => false;
   lacksMasters: () => boolean = () => false;
-electsInShard: () => boolean = () => false;
+  electsInShard: () => boolean = () => false;
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
@@ -109,8 +109,8 @@ electsInShard: () => boolean = () => false;
 
   get configuredPriority(): number {
     const { values } = this.context.server.config;
-if (!this.electsInShard()) return values['replica-priority'];
-return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
+    if (!this.electsInShard()) return values['replica-priority'];
+    return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
   }
 
   get isEnabled(): boolean {
@@ -164,7 +164,10 @@ return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
   }
 
   get sendsHeartbeats(): boolean {
-    return this.machine.leader !== null && (this.electsInShard() || this.context.server.config.values['durable-election-timeout'] > 0);
+    return (
+      this.machine.leader !== null &&
+      (this.electsInShard() || this.context.server.config.values['durable-election-timeout'] > 0)
+    );
   }
 
   /** This master leads other members, so its log must know its place in their history. */
@@ -607,7 +610,7 @@ return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),
-electsInShard: this.electsInShard(),
+      electsInShard: this.electsInShard(),
     });
   }
 

@@ -36,7 +36,8 @@ export function readFacts(
     | 'machineSilentInMs'
     | 'hasLostMaster'
     | 'shardAddresses'
-    | 'isOnlyClusterNode' | 'electsInShard'
+    | 'isOnlyClusterNode'
+    | 'electsInShard'
     | 'log'
     | 'stop'
   >,
@@ -72,9 +73,12 @@ export function readFacts(
     usualFsyncMs: server.logStall.usualFsyncMs(nowMs),
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
-    isInPreferredZone: zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
+    isInPreferredZone:
+      zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
     handicap: values['durable-handicap'],
-    electionTimeoutMs: own.electsInShard ? Math.max(values['cluster-node-timeout'], RESPONSE_MS) : values['durable-election-timeout'],
+    electionTimeoutMs: own.electsInShard
+      ? Math.max(values['cluster-node-timeout'], RESPONSE_MS)
+      : values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],

@@ -71,7 +71,10 @@ export class ShardModel {
       const progress = state.shards.flatMap((_, at) => [...this.progress(state, at)]);
       const violation = this.violationIn(state, progress.length === 0);
       if (violation !== null) return { stateCount: seen.size, violation, trace };
-      const choices = state.shards.flatMap((_, at) => [...this.elections(state, at), ...this.moves(state, at)]);
+      const choices = state.shards.flatMap((_, at) => [
+        ...this.elections(state, at),
+        ...this.moves(state, at),
+      ]);
       for (const [text, next] of [...progress, ...choices]) {
         const key = JSON.stringify(next);
         if (!seen.has(key)) queue.push({ state: next, trace: `${trace}${text}\n` });
@@ -89,7 +92,13 @@ export class ShardModel {
     const took = new Array<number>(this.bounds.shards).fill(0);
     const shards = took.map((_, at): Shard => {
       const data = { owns: at === 0, hasKey: at === 0, grant: null, migratingTo: null, took };
-      return { committed: data, latest: data, receiving: null, hasClaimed: at === 0, electionsLeft: this.bounds.elections };
+      return {
+        committed: data,
+        latest: data,
+        receiving: null,
+        hasClaimed: at === 0,
+        electionsLeft: this.bounds.elections,
+      };
     });
     return { shards, movesLeft: this.bounds.moves };
   }
@@ -98,7 +107,9 @@ export class ShardModel {
     const all = shards.map(({ committed }) => committed);
     const serving = all.filter(
       ({ owns, grant, migratingTo, hasKey }) =>
-        owns && (grant === null || !this.has('granted slots are not served')) && (migratingTo === null || hasKey),
+        owns &&
+        (grant === null || !this.has('granted slots are not served')) &&
+        (migratingTo === null || hasKey),
     );
     if (serving.length > 1) return 'two shards acknowledge writes';
     if (serving.some(({ hasKey }) => !hasKey) || all.every(({ hasKey }) => !hasKey)) return 'the key is lost';
@@ -125,11 +136,19 @@ export class ShardModel {
   private *moves(state: State, source: number): Generator<Step> {
     if (state.movesLeft === 0 || !holds(state.shards[source].latest)) return;
     const begun = { ...state, movesLeft: state.movesLeft - 1 };
-    for (const [target, { latest }] of state.shards.entries()) {
+    for (const [target, { latest, committed }] of state.shards.entries()) {
       if (latest.owns) continue;
       const grant = { name: state.movesLeft, source, target };
-      yield [`${NAMES[source]} grants the slot to ${NAMES[target]}`, change(write(begun, source, { grant }), target, { receiving: grant })];
-      yield [`${NAMES[source]} opens the slot towards ${NAMES[target]}`, write(begun, source, { migratingTo: target })];
+      yield [
+        `${NAMES[source]} grants the slot to ${NAMES[target]}`,
+        change(write(begun, source, { grant }), target, { receiving: grant }),
+      ];
+      // The reply to CLUSTER SETSLOT IMPORTING waits for a commit.
+      if (committed.owns) continue;
+      yield [
+        `${NAMES[source]} opens the slot towards ${NAMES[target]}`,
+        write(begun, source, { migratingTo: target }),
+      ];
     }
   }
 
@@ -138,7 +157,8 @@ export class ShardModel {
     const shard = state.shards[at];
     const { latest, receiving, hasClaimed } = shard;
     if (!isCommitted(shard)) yield [`${NAMES[at]} commits`, change(state, at, { committed: latest })];
-    if (latest.owns && !hasClaimed) yield [`${NAMES[at]} claims the slot`, change(state, at, { hasClaimed: true })];
+    if (latest.owns && !hasClaimed)
+      yield [`${NAMES[at]} claims the slot`, change(state, at, { hasClaimed: true })];
     if (receiving !== null) yield* this.take(state, receiving);
     if (latest.grant !== null) yield* this.askOutcome(state, latest.grant);
     else if (latest.owns) yield* this.hearClaims(state, at);
@@ -146,16 +166,21 @@ export class ShardModel {
   }
 
   private *take(state: State, { name, source, target }: Move): Generator<Step> {
-    const sent = state.shards[source][this.has('the grant is committed before it is sent') ? 'committed' : 'latest'];
+    const sent =
+      state.shards[source][this.has('the grant is committed before it is sent') ? 'committed' : 'latest'];
     if (sent.grant?.name !== name) return;
     const took = state.shards[target].latest.took.with(source, name);
-    yield [`${NAMES[target]} takes the slot`, change(write(state, target, { owns: true, hasKey: true, took }), target, { receiving: null })];
+    yield [
+      `${NAMES[target]} takes the slot`,
+      change(write(state, target, { owns: true, hasKey: true, took }), target, { receiving: null }),
+    ];
   }
 
   private *askOutcome(state: State, { name, source, target }: Move): Generator<Step> {
     const answer = this.answerOf(state.shards[target]);
     if (answer === null) return;
-    const isTaken = holds(answer) || (this.has('the target remembers the move') && answer.took[source] === name);
+    const isTaken =
+      holds(answer) || (this.has('the target remembers the move') && answer.took[source] === name);
     const asked = this.has('a question ends the import') ? change(state, target, { receiving: null }) : state;
     yield [
       `${NAMES[source]} learns that the slot was ${isTaken ? 'taken' : 'not taken'}`,
@@ -167,9 +192,14 @@ export class ShardModel {
     for (const [other, claimant] of state.shards.entries()) {
       if (other === at || !claimant.hasClaimed) continue;
       const answer = this.answerOf(claimant);
-      const isHeld = answer !== null && (this.has('a granted or migrating slot is not held') ? holds(answer) : answer.owns);
+      const isHeld =
+        answer !== null &&
+        (this.has('a granted or migrating slot is not held') ? holds(answer) : answer.owns);
       if (isHeld || !this.has('a claim only causes a question'))
-        yield [`${NAMES[at]} concedes the slot to ${NAMES[other]}`, write(state, at, { owns: false, migratingTo: null })];
+        yield [
+          `${NAMES[at]} concedes the slot to ${NAMES[other]}`,
+          write(state, at, { owns: false, migratingTo: null }),
+        ];
     }
   }
 
@@ -177,7 +207,8 @@ export class ShardModel {
   private *migrate(state: State, source: number, target: number): Generator<Step> {
     const [from, to] = [state.shards[source].latest, state.shards[target].latest];
     if (!isCommitted(state.shards[target]) || to.owns) return;
-    if (from.hasKey && !to.hasKey) yield [`${NAMES[target]} stores the key`, write(state, target, { hasKey: true })];
+    if (from.hasKey && !to.hasKey)
+      yield [`${NAMES[target]} stores the key`, write(state, target, { hasKey: true })];
     else if (from.hasKey) yield [`${NAMES[source]} deletes the key`, write(state, source, { hasKey: false })];
     else if (to.hasKey) yield [`${NAMES[target]} ends the import`, write(state, target, { owns: true })];
   }

@@ -138,23 +138,26 @@ testMutations([
   },
 ]);
 
-testMutationsWith<ServedPlan>((plan) => withVotesOfMasters(() => simulate(plan)), [
-  {
-    name: 'replicas that reach their master ignore the reports of the voters',
-    apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
-    plan: masterForReplicasOnly,
-    rules: ['majority-serves'],
-  },
-  {
-    name: 'replicas hold their master to have failed, although the voters reach it again',
-    apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
-    plan: masterBackForVotersOnly,
-    rules: ['majority-serves'],
-  },
-  {
-    name: 'the master of a shard stays although its disk cannot save a vote',
-    apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
-    plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
-    rules: ['majority-serves'],
-  },
-]);
+testMutationsWith<ServedPlan>(
+  (plan) => withVotesOfMasters(() => simulate(plan)),
+  [
+    {
+      name: 'replicas that reach their master ignore the reports of the voters',
+      apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
+      plan: masterForReplicasOnly,
+      rules: ['majority-serves'],
+    },
+    {
+      name: 'replicas hold their master to have failed, although the voters reach it again',
+      apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
+      plan: masterBackForVotersOnly,
+      rules: ['majority-serves'],
+    },
+    {
+      name: 'the master of a shard stays although its disk cannot save a vote',
+      apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
+      plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
+      rules: ['majority-serves'],
+    },
+  ],
+);

@@ -15,13 +15,20 @@ const NOTHING = (): void => undefined;
 
 const MOVE = at(500, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' });
 /** Each question of m1 to m2 takes 100 ms, so that a fault can come between two steps of a move. */
-const SLOW_MOVE = [at(400, 1000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 50, maxMs: 50 }), MOVE];
+const SLOW_MOVE = [
+  at(400, 1000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 50, maxMs: 50 }),
+  MOVE,
+];
 /** m2 takes the slot, and m1 does not learn that. */
 const IN_DOUBT_MS = 1080;
 
 function planOf(faults: readonly Fault[]): Mutation['plan'] {
   const topology = { replicas: [2, 2, 2], nodeTimeoutMs: 500, requiresFullCoverage: false };
-  return (seed) => asDurable({ ...clusterScenario(seed, faults, topology), latency: 0.5, syncLatency: 1, hasShardElections: true }, 1);
+  return (seed) =>
+    asDurable(
+      { ...clusterScenario(seed, faults, topology), latency: 0.5, syncLatency: 1, hasShardElections: true },
+      1,
+    );
 }
 
 const sourceDiesInDoubt = planOf([
@@ -35,7 +42,11 @@ testMutations([
     name: 'a shard needs the votes of other masters',
     apply: () => patch(CommittedSlots, 'declare', () => NOTHING),
     plan: (seed) =>
-      servedScenario(seed, [1, 4, 5, 6].map((number) => at(500, FOR_GOOD, { kind: 'kill', target: `node-${number}` })), { shape: 'cluster' }),
+      servedScenario(
+        seed,
+        [1, 4, 5, 6].map((number) => at(500, FOR_GOOD, { kind: 'kill', target: `node-${number}` })),
+        { shape: 'cluster' },
+      ),
     rules: ['majority-serves'],
   },
   {
@@ -50,19 +61,29 @@ testMutations([
     plan: planOf([
       ...SLOW_MOVE,
       at(IN_DOUBT_MS, 2000, { kind: 'kill', target: 'm1' }),
-      at(900, 2000, { kind: 'partition', left: ['m2'], right: ['r1-1', 'r1-2', 'client-1', 'client-2', 'client-3'] }),
+      at(900, 2000, {
+        kind: 'partition',
+        left: ['m2'],
+        right: ['r1-1', 'r1-2', 'client-1', 'client-2', 'client-3'],
+      }),
     ]),
     rules: ['one-serving-shard'],
   },
   {
     name: 'a greater epoch takes a slot and its keys',
     apply: () =>
-      patch(SlotOwnership, 'handleUpdate', (original) => function (this: SlotOwnership, update) {
-        const { view } = this['parts'].context;
-        const owner = view.find(update.owner);
-        if (owner !== undefined) this['dropLost'](applyClaims(view, owner, update.configEpoch, update.slots).lost);
-        original.call(this, update);
-      }),
+      patch(
+        SlotOwnership,
+        'handleUpdate',
+        (original) =>
+          function (this: SlotOwnership, update) {
+            const { view } = this['parts'].context;
+            const owner = view.find(update.owner);
+            if (owner !== undefined)
+              this['dropLost'](applyClaims(view, owner, update.configEpoch, update.slots).lost);
+            original.call(this, update);
+          },
+      ),
     plan: sourceDiesInDoubt,
     timings: 3,
     rules: ['availability', 'liveness', 'durable-writes', 'linearizable'],
@@ -73,7 +94,7 @@ testMutations([
     plan: planOf([
       ...SLOW_MOVE,
       at(IN_DOUBT_MS, 2500, { kind: 'kill', target: 'm1' }),
-at(IN_DOUBT_MS, 1500, { kind: 'partition', left: ['r1-1'], right: ['r1-2'] }),
+      at(IN_DOUBT_MS, 1500, { kind: 'partition', left: ['r1-1'], right: ['r1-2'] }),
       at(1600, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm3' }),
     ]),
     rules: ['one-serving-shard'],
@@ -81,7 +102,11 @@ at(IN_DOUBT_MS, 1500, { kind: 'partition', left: ['r1-1'], right: ['r1-2'] }),
   {
     name: 'a winner announces no greater epoch',
     apply: () => patch(ShardEpoch, 'raise', () => NOTHING),
-    plan: (seed) => ({ ...servedScenario(seed, [at(500, FOR_GOOD, { kind: 'kill', target: 'node-1' })], { shape: 'cluster' }), hasLocalClients: true, chaosMs: 5000 }),
+    plan: (seed) => ({
+      ...servedScenario(seed, [at(500, FOR_GOOD, { kind: 'kill', target: 'node-1' })], { shape: 'cluster' }),
+      hasLocalClients: true,
+      chaosMs: 5000,
+    }),
     rules: ['short-pauses', 'majority-serves'],
   },
 ]);

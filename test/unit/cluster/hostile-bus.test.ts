@@ -67,7 +67,7 @@ function message(body: MessageBody, overrides: Partial<MessageHeader> = {}): Buf
       handicap: 0,
       isInPreferredZone: false,
       cannotWrite: false,
-shardElections: 'unsupported',
+      shardElections: 'unsupported',
       isPaused: false,
       isForced: true,
       knowsExtensions: false,

@@ -30,7 +30,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     handicap: 0,
     isInPreferredZone: false,
     cannotWrite: false,
-shardElections: 'unsupported',
+    shardElections: 'unsupported',
     isPaused: false,
     isForced: false,
     knowsExtensions: false,

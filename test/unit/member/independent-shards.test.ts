@@ -13,7 +13,9 @@ const PROXY_PORT = 7379;
 const KEY = '{a}';
 
 function lastShard(world: ServedWorld): string[] {
-  return CLUSTER.members.filter((host) => world.serverOf(host)!.cluster!.view.myMaster!.slots.has(keySlot(KEY) as Slot));
+  return CLUSTER.members.filter((host) =>
+    world.serverOf(host)!.cluster!.view.myMaster!.slots.has(keySlot(KEY) as Slot),
+  );
 }
 
 function connect(world: ServedWorld, name: string, host: string, port: number): VirtualClient {
@@ -25,29 +27,34 @@ function connect(world: ServedWorld, name: string, host: string, port: number): 
 
 function expectService(world: ServedWorld, host: string, port: number): void {
   const beganMs = world.nowMs;
-  const [subscriber, writer] = ['subscriber', 'writer'].map((name) => connect(world, `${name}-${host}`, host, port));
+  const [subscriber, writer] = ['subscriber', 'writer'].map((name) =>
+    connect(world, `${name}-${host}`, host, port),
+  );
   expect(subscriber.call('SUBSCRIBE news')).toEqual(['subscribe', 'news', 1]);
   expect(writer.codes(`INCR ${KEY}${host}`, 'PUBLISH news hello')).toEqual([1, expect.any(Number)]);
   expect(subscriber.take(1)).toEqual([['message', 'news', 'hello']]);
   expect(world.nowMs - beganMs).toBeLessThan(1000);
 }
 
-test.each(['losePower', 'kill'] as const)('the loss of all masters (%s) costs at most twice the pause of a group', (fault) => {
-  const [group, cluster] = [{ ...THREE, ...DEFAULT_TIMES }, CLUSTER].map((options) => {
-    const world = formed(options);
-    world.advance(2000);
-    const { masters } = world;
-    const host = options.members.find((each) => !masters.includes(each))!;
-    const counter = new Counter(world, host, options === CLUSTER ? PROXY_PORT : 6379);
-    world.advance(500);
-    for (const master of masters) world[fault](master);
-    world.advance(3000);
-    expect(counter.problem).toBeNull();
-    return counter.longestWaitMs;
-  });
-  console.log(fault, group, cluster);
-  expect(cluster).toBeLessThan(2 * group);
-});
+test.each(['losePower', 'kill'] as const)(
+  'the loss of all masters (%s) costs at most twice the pause of a group',
+  (fault) => {
+    const [group, cluster] = [{ ...THREE, ...DEFAULT_TIMES }, CLUSTER].map((options) => {
+      const world = formed(options);
+      world.advance(2000);
+      const { masters } = world;
+      const host = options.members.find((each) => !masters.includes(each))!;
+      const counter = new Counter(world, host, options === CLUSTER ? PROXY_PORT : 6379);
+      world.advance(500);
+      for (const master of masters) world[fault](master);
+      world.advance(3000);
+      expect(counter.problem).toBeNull();
+      return counter.longestWaitMs;
+    });
+
+    expect(cluster).toBeLessThan(2 * group);
+  },
+);
 
 test('a proxy serves new clients and their messages while most shards are down', () => {
   const world = formed(CLUSTER);
@@ -65,6 +72,8 @@ test('two members of one shard serve after a cold start, also through a new side
   for (const host of CLUSTER.members) world.kill(host);
   for (const host of starting) world.start(host, CLUSTER);
   untilReady(world, starting);
+  // A proxy that has just started waits a moment for each master.
+  world.advance(1500);
   expectService(world, starting[0], PROXY_PORT);
   const front = world.startFront('sidecar', CLUSTER);
   world.until(() => front.isReady, 5000);

@@ -10,6 +10,8 @@ import { electsInShard } from '../run/leadership.js';
 
 export function checkElectionMajority(scene: Scene): void {
   const voters = new Map<string, Set<string>>();
+  /** By candidate, as of its last attempt. */
+  const needsVotes = new Map<string, boolean>();
   const { plan } = scene;
   // The number of voters changes with the list of members.
   if (plan.kind === 'serve') return;
@@ -20,13 +22,14 @@ export function checkElectionMajority(scene: Scene): void {
     return known;
   };
   scene.on('failover-event', (member, event) => {
+    if (event.kind === 'attempt-started') needsVotes.set(member.name, !electsInShard(scene, member));
     if (event.kind === 'vote-cast')
       electionOf(event.master.name, event.candidate, event.votedEpoch).add(event.node);
     if (event.kind === 'vote-received')
       electionOf(event.master.name, event.candidate, event.votedEpoch).add(voterOf(scene, member, event));
     if (event.kind !== 'elected' || plan.kind === 'replication' || !scene.isBuilt) return;
     if (event.forced && plan.kind === 'sentinel') return;
-if (electsInShard(scene, member)) return;
+    if (needsVotes.get(member.name) === false) return;
     const votes = electionOf(event.master.name, event.node, event.electedEpoch).size;
     const electorate = plan.kind === 'sentinel' ? plan.topology.sentinels : plan.topology.masters;
     const majority = Math.floor(electorate / 2) + 1;

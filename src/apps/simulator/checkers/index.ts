@@ -74,7 +74,7 @@ export function installCheckers(scene: Scene): void {
   checkBestPlaced(scene);
   checkConfigEpochs(scene);
   checkSlotOwners(scene);
-checkOneServingShard(scene);
+  checkOneServingShard(scene);
   checkShardData(scene);
   checkOwnMaster(scene);
   checkHandOver(scene);

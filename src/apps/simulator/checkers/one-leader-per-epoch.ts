@@ -21,7 +21,7 @@ export function checkOneLeaderPerEpoch(scene: Scene): void {
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'elected' || !scene.isBuilt || (event.forced && !isCluster)) return;
     const electorate = electsInShard(scene, member) ? groupOf(member.name) : 'cluster';
-const subject = isCluster ? electorate : event.master.name;
+    const subject = isCluster ? electorate : event.master.name;
     const election = `${subject}/${event.electedEpoch}`;
     const former = leaders.get(election);
     leaders.set(election, event.node);

@@ -27,18 +27,23 @@ export function checkOneServingShard(scene: Scene): void {
     if (term < before.term) return;
     const served = servedSlots(cluster);
     if (term === before.term && served.equals(before.slots.bitmap)) return;
-    const slots = acknowledged.hasReached(history.stream.lastWriteOffset) ? served.copy() : served.intersection(before.slots);
+    const slots = acknowledged.hasReached(history.stream.lastWriteOffset)
+      ? served.copy()
+      : served.intersection(before.slots);
     shards.set(groupOf(name), { leader: name, term, slots });
     for (const other of shards.values()) {
       const shared = other.leader === name ? null : other.slots.intersection(slots).first;
-      if (shared !== null) scene.violate('one-serving-shard', `${name} and ${other.leader} both serve slot ${shared}`);
+      if (shared !== null)
+        scene.violate('one-serving-shard', `${name} and ${other.leader} both serve slot ${shared}`);
     }
   });
 }
 
 function servedSlots({ view, actions: { slotMigrations } }: Cluster): SlotSet {
   const { myself, migratingTo, slotsInDoubt } = view;
-  const paused = slotMigrations.hasGranted ? [...myself.slots].filter((slot) => slotMigrations.isMoving(slot)) : [];
+  const paused = slotMigrations.hasGranted
+    ? [...myself.slots].filter((slot) => slotMigrations.isMoving(slot))
+    : [];
   const excluded = [...migratingTo.keys(), ...(slotsInDoubt ?? []), ...paused];
   return excluded.length === 0 ? myself.slots : myself.slots.difference(SlotSet.of(excluded));
 }

@@ -4,10 +4,13 @@
  *
  * The two ends of a move are the exception. The target ends its import with an epoch that nobody has voted for, and the
  * source may take the same one just then. Both claim the slot until the source gives it up or the collision is resolved.
+ *
+ * The epochs of a shard that elects by itself only route clients, so one-serving-shard.ts judges its nodes.
  */
 import type { NodeId } from '../../../failover/identity.js';
 import { SLOT_BITMAP_BYTES, SlotSet, type Slot } from '../../../cluster/view/slots.js';
 import type { Scene } from '../run/scene.js';
+import { electsInShard } from '../run/leadership.js';
 
 interface Claim {
   readonly owner: NodeId;
@@ -23,13 +26,18 @@ export function checkSlotOwners(scene: Scene): void {
   if (plan.kind !== 'cluster') return;
   const majority = Math.floor(plan.topology.masters / 2) + 1;
   const imports = new Imports(scene);
+  const selfElecting = new Set<NodeId>();
+  scene.on('turn', (member, { cluster }) => {
+    if (cluster !== null && electsInShard(scene, member)) selfElecting.add(cluster.view.myself.id);
+  });
   const look = (): void => {
     const claims = new Map<string, Claim[]>();
     for (const { name, dataService } of world.members) {
       const view = dataService?.cluster?.view;
       if (view === undefined) continue;
       for (const node of view.nodes) {
-        if (node.slots.size > 0) addClaim(claims, String(node.configEpoch), node.id, node.slots.bitmap, name);
+        if (node.slots.size > 0 && !selfElecting.has(node.id))
+          addClaim(claims, String(node.configEpoch), node.id, node.slots.bitmap, name);
       }
     }
     for (const [epoch, sameEpoch] of claims) {

@@ -115,8 +115,8 @@ interface Conditions {
   readonly hasGuards?: true;
   /** Whether sentinels and cluster nodes have `down-when-refused`. */
   readonly isDownWhenRefused?: true;
-/** Whether cluster nodes have `cluster-shard-elections`. */
-readonly hasShardElections?: true;
+  /** Whether cluster nodes have `cluster-shard-elections`. */
+  readonly hasShardElections?: true;
   /** Whether the members know each other by host names; absent: by IP addresses. */
   readonly hasNames?: true;
   /** Whether cluster nodes announce host names beside their addresses. */

@@ -75,7 +75,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       ...(this.plan.isDownWhenRefused === true ? ['cluster-down-when-refused yes'] : []),
       ...(this.plan.hasHostnames === true ? [`cluster-announce-hostname ${name}`] : []),
       ...(this.plan.hasShardElections === true ? ['cluster-shard-elections yes'] : []),
-...persistenceLines(this.plan),
+      ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
       ...eventLines(this.plan),
       ...integrityLines(this.plan),

@@ -61,7 +61,7 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
 
 /** Whether the plan lets the node's shard elect by itself, and the shard has begun to. */
 export function electsInShard({ plan }: Scene, { dataService }: SimulatedMember): boolean {
-return plan.hasShardElections === true && dataService?.cluster?.view.electsInShard === true;
+  return plan.hasShardElections === true && dataService?.cluster?.view.electsInShard === true;
 }
 
 function isPlain({ dataService }: SimulatedMember): boolean {

@@ -180,7 +180,7 @@ export class ServedGroup {
   private findCliques(): WatchedMachine[][] {
     const works = (each: WatchedMachine): boolean =>
       each.isUp && (this.nameOutages === 0 || each.knowsAddresses);
-    if (this.slowLinks > 0 ) return [];
+    if (this.slowLinks > 0) return [];
     const subsets = this.group
       .filter(works)
       .reduce<WatchedMachine[][]>((sets, each) => [...sets.map((set) => [...set, each]), ...sets], [[]]);

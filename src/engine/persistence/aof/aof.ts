@@ -179,12 +179,12 @@ export class Aof implements RewrittenLog {
   }
 
   /** Makes all commands so far durable, whatever `appendfsync` says. No reply waits for that. Returns the position for {@link hasSynced}. */
-requestSync(): number {
-this.log?.requestSync();
-return this.server.logPosition;
-}
+  requestSync(): number {
+    this.log?.requestSync();
+    return this.server.logPosition;
+  }
 
-/** Notes the position in the stream now, because it is about to become unknown. */
+  /** Notes the position in the stream now, because it is about to become unknown. */
   mark(): void {
     this.log?.mark();
   }

@@ -66,8 +66,8 @@ export class AppendLog implements PropagationSink {
   /** Only annotations follow this position. */
   lastCommandPosition = 0;
   /** See {@link requestSync}. */
-private requestedPosition = 0;
-private syncsRunning = 0;
+  private requestedPosition = 0;
+  private syncsRunning = 0;
   private lastSyncMs: number;
   private postponedSinceMs = -1;
   /** Whether the end of the file may hold part of a write that failed. */
@@ -146,12 +146,12 @@ private syncsRunning = 0;
   }
 
   /** Begins an fsync of all commands so far, or has one follow the running one. */
-requestSync(): void {
-this.requestedPosition = this.server.logPosition;
-if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
-}
+  requestSync(): void {
+    this.requestedPosition = this.server.logPosition;
+    if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
+  }
 
-/** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
+  /** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
   awaitEarlierWrites(): void {
     if (this.isSynced) return;
     this.server.heldReplies.waitFor(this.server.logPosition);
@@ -168,12 +168,13 @@ if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
   }
 
   /** After a failure a request waits for the periodic fsync, because immediate retries would spin. */
-private get isSyncAwaited(): boolean {
-const isRequested = this.durable < Math.min(this.requestedPosition, this.written) && this.syncProblem === null;
-return isRequested || this.server.heldReplies.awaitsLog;
-}
+  private get isSyncAwaited(): boolean {
+    const isRequested =
+      this.durable < Math.min(this.requestedPosition, this.written) && this.syncProblem === null;
+    return isRequested || this.server.heldReplies.awaitsLog;
+  }
 
-private get policy(): 'always' | 'everysec' | 'no' {
+  private get policy(): 'always' | 'everysec' | 'no' {
     return this.server.config.values.appendfsync;
   }
 

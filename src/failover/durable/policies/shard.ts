@@ -3,7 +3,7 @@ import { defeat, type Defeat } from '../candidacy.js';
 import type { GroupRecord } from '../group-record.js';
 import type { Campaign, Objection, Tally } from '../policy.js';
 import type { Poll } from '../poll.js';
-import type { CampaignRequest, Moment,  Step } from '../steps.js';
+import type { CampaignRequest, Moment, Step } from '../steps.js';
 import type { SuccessionRefusal } from '../succession.js';
 import { BasePolicy } from './base.js';
 import {
@@ -20,6 +20,8 @@ export class ShardPolicy extends BasePolicy {
   }
 
   watchMaster(): null {
+    // The timer may be left from a time with shard elections.
+    this.core.timer.pollAtMs = Infinity;
     return null;
   }
 
@@ -33,8 +35,6 @@ export class ShardPolicy extends BasePolicy {
         return new LostMasterCampaign(this.core);
     }
   }
-
-  
 
   override masterBehind(): null {
     return null;

@@ -67,8 +67,8 @@ export class ShardMap {
   private turn = 0;
   private polledAtMs = -Infinity;
   private lastWarning = '';
-/** The nodes that the last master with a quorum did not reach. */
-private suspectedIds: readonly string[] = [];
+  /** The nodes that the last master with a quorum did not reach. */
+  private suspectedIds: readonly string[] = [];
   /** The addresses at which another cluster answers, and when to say so in the log; Infinity after that. */
   private readonly strangers = new Map<string, number>();
 
@@ -124,9 +124,11 @@ private suspectedIds: readonly string[] = [];
     const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
     if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
     // Only a majority of the masters can mark a node as failed, and shards that elect by themselves serve without one.
-const lacksMajority = this.available.length <= this.troubled.length;
-const living = [masterId, ...members].filter(
-      (id) => this.nodes.get(id)?.view.flags.has('fail') === false && !(lacksMajority && this.suspectedIds.includes(id)),
+    const lacksMajority = this.available.length <= this.troubled.length;
+    const living = [masterId, ...members].filter(
+      (id) =>
+        this.nodes.get(id)?.view.flags.has('fail') === false &&
+        !(lacksMajority && this.suspectedIds.includes(id)),
     );
     return 2 * living.length > members.size + 1;
   }
@@ -292,7 +294,8 @@ const living = [masterId, ...members].filter(
     const own = this.shardOfMaster(myself.id);
     if (own !== undefined) {
       own.hasLeft = false;
-if (own.hasQuorum) this.suspectedIds = members.flatMap(({ id, flags }) => (flags.has('fail?') ? id : []));
+      if (own.hasQuorum)
+        this.suspectedIds = members.flatMap(({ id, flags }) => (flags.has('fail?') ? id : []));
       own.importing = [...myself.importing.keys()];
       if ([...myself.migrating.keys()].some((slot) => !own.migrating.has(slot))) {
         this.openings++;

@@ -5,5 +5,7 @@ export const shardElections: Family = {
   name: 'shard-elections',
   share: 0.4,
   add: (plan) =>
-    plan.kind === 'cluster' && (plan.durability?.acknowledgements ?? 0) > 0 ? { ...plan, hasShardElections: true } : plan,
+    plan.kind === 'cluster' && (plan.durability?.acknowledgements ?? 0) > 0
+      ? { ...plan, hasShardElections: true }
+      : plan,
 };
