@@ -2,7 +2,7 @@
  * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
  * They never enter the replication stream, the AOF or a snapshot, so no other replica has them.
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import * as v from 'valibot';
 import { formatAddress } from '../../client/address.js';
 import type { OtherLines } from '../../base/config/config-file.js';
@@ -27,6 +27,7 @@ import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
 import { LinkProbes } from './link-probes.js';
 import { MemberChannel } from './member-channel.js';
+import { sharedDirectoryOf } from './member-directory.js';
 import { MemberView } from './member-view.js';
 import {
   busyNoticeShape,
@@ -66,6 +67,7 @@ export class ServedServer implements Administration {
   /** Null before the start. */
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
+  private mayRewrite = true;
   private digest = '';
   private position: Position | undefined;
   private readonly channel = new MemberChannel();
@@ -123,6 +125,14 @@ export class ServedServer implements Administration {
       'This master was replaced during a script that has written. It exits to discard those writes.',
     );
     platform.processes.exit(1);
+  }
+
+  /** A member that hangs must not let the log fill the disk. */
+  defersRewrite(): boolean {
+    const { steadyNowMs } = this.server;
+    if (this.mayRewrite || steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
+    this.view.rewriteDeferredAtMs = steadyNowMs;
+    return true;
   }
 
   roleChanged(): void {
@@ -192,6 +202,10 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
     if (request.isWord(1, 'clock')) return this.correctClock(client, request.text(2));
     if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
+    if (request.isWord(1, 'rewrites')) {
+      this.mayRewrite = !request.isWord(2, 'defer');
+      return reply.ok();
+    }
     if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
@@ -299,7 +313,7 @@ export class ServedServer implements Administration {
   /** The member reports a damaged file, and sends its changes anyway. */
   private readFile(values: GroupValues): void {
     const { config, platform, log } = this.server;
-    const path = join(dirname(config.filePath ?? ''), CHANGES_FILE);
+    const path = join(sharedDirectoryOf(config.filePath ?? '', platform.disk), CHANGES_FILE);
     const version = platform.disk.versionSync(path);
     if (version === this.fileVersion) return;
     this.fileVersion = version;

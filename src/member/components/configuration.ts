@@ -11,6 +11,7 @@ import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
+  SHARD_BUS_OFFSET,
   votingMembers,
   votingWitness,
   type MemberName,
@@ -126,7 +127,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
       ...master,
     ];
   }
-  const { host } = addressOf(settings.self, 'clients');
+  const { host, port } = addressOf(settings.self, 'clients');
   const announcedIp = isNumericAddress(host)
     ? host
     : isWildcard(settings.bindHost) || mayBeBehindNat(settings)
@@ -135,6 +136,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   return [
     'cluster-enabled yes',
     'cluster-shard-elections yes',
+    ...(settings.shardName === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
     'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,

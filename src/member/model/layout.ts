@@ -79,8 +79,16 @@ export function isSameShard(a: ShardId, b: ShardId): boolean {
 }
 
 /** The members that run a server of the shard. */
-export function hostsOf({ members, leaving }: Pick<NamedShard, 'members' | 'leaving'>): readonly MemberName[] {
+export function hostsOf({
+  members,
+  leaving,
+}: Pick<NamedShard, 'members' | 'leaving'>): readonly MemberName[] {
   return leaving === undefined ? members : [...members, leaving];
+}
+
+/** All members that run a server. */
+export function hostsIn(layout: Layout | null): MemberName[] {
+  return [...new Set(layout?.shards.flatMap(hostsOf))];
 }
 
 /** Whether no replica of the shard has yet to move. */

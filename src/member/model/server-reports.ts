@@ -29,7 +29,8 @@ export function reportForShard(report: Report, shard: ShardId): Report {
     busyHeartbeat: part?.busyHeartbeat,
     quarantine: part?.quarantine,
     fitness: part?.fitness,
-    access: access && part ? { ...access, appliedLedger: part.appliedLedger, isInDoubt: part.isInDoubt } : access,
+    access:
+      access && part ? { ...access, appliedLedger: part.appliedLedger, isInDoubt: part.isInDoubt } : access,
   };
 }
 
@@ -54,10 +55,23 @@ export class ServerProjection {
       const rename = (member: MemberName): MemberName => serverName(member, shard.number);
       const { members, target, leaving } = shard;
       for (const member of hostsOf(shard)) this.servers.set(rename(member), { member, shard });
-      return { ...shard, members: members.map(rename), target: target.map(rename), leaving: leaving && rename(leaving) };
+      return {
+        ...shard,
+        members: members.map(rename),
+        target: target.map(rename),
+        leaving: leaving && rename(leaving),
+      };
     });
     this.list = { names: shards.flatMap(({ members }) => members), witnesses: [], isCluster: true };
     this.group = { ...group, layout: { ...layout, shards } };
+  }
+
+  /** Operators know the names of members, and not those of servers. */
+  withMemberNames(text: string): string {
+    return text.replaceAll(
+      /[\w.:%[\]-]+:\d+/g,
+      (word) => this.servers.get(word as MemberName)?.member ?? word,
+    );
   }
 
   /** One for each server that the layout gives this member, also if that has not started. */
@@ -79,13 +93,28 @@ export class ServerProjection {
   }
 }
 
-/** That of the newest layout in these reports; null without `--shards`, and before the formation. */
+const projections = new WeakMap<Group, ServerProjection>();
+
+/** Null without `--shards`, and before the formation. */
+export function projectionIn(group: Group | null): ServerProjection | null {
+  const layout = shardedLayoutOf(group);
+  if (group === null || layout === null) return null;
+  const projection = projections.get(group) ?? new ServerProjection(group, layout);
+  projections.set(group, projection);
+  return projection;
+}
+
+/** Without `--shards` a server has the name of its member. */
+export function memberOfServer(group: Group | null, server: MemberName): MemberName {
+  return projectionIn(group)?.servers.get(server)?.member ?? server;
+}
+
+/** That of the newest layout in these reports. */
 export function projectionOf(reports: readonly Report[]): ServerProjection | null {
   const [group = null] = reports
     .flatMap((report) => report.group ?? [])
     .sort((a, b) => (b.layout?.version ?? 0) - (a.layout?.version ?? 0));
-  const layout = shardedLayoutOf(group);
-  return group && layout && new ServerProjection(group, layout);
+  return projectionIn(group);
 }
 
 /** One report for each server. Those of other groups and clusters stay as they are. */
