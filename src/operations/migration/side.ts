@@ -11,7 +11,7 @@ import type { Servers } from '../backup/taking/servers.js';
 import { unavailable } from './errors.js';
 import { takeInventory, type Inventory } from './source/inventory.js';
 import { runProcedure, type Procedure } from './source/procedure.js';
-import { replicasAtSentinels } from './source/topology.js';
+import { serversAtSentinels } from './source/topology.js';
 
 export class Shards {
   /** In the order of their first slots, which a failover does not change. */
@@ -88,7 +88,7 @@ export class Side {
     const masters = (await this.shards()).masters.map(({ address }) => address);
     const others =
       earlier?.servers.map(({ address }) => address) ??
-      (await replicasAtSentinels(this.platform, this.access));
+      (await serversAtSentinels(this.platform, this.access));
     const found = await this.run(
       takeInventory(
         masters,

@@ -127,6 +127,9 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     const step = stepsBetween(nameOf(group.firstMaster), nameOf(target));
     keepWriting(group.servers);
     const follower = await step('follow').prints('Following');
+    // A replica that cannot be reconfigured keeps the failover from ending.
+    const stubborn = group.servers.findLast((each) => each !== group.firstMaster)!;
+    await sendAll(stubborn, 'CONFIG SET replica-priority 0', 'ACL SETUSER default -slaveof -replicaof');
     await group.firstMaster.kill();
     await follower.prints('Retrying');
     await expect.poll(async () => (await group.master()) !== group.firstMaster, PATIENTLY).toBe(true);

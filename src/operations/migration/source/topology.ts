@@ -85,15 +85,17 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
   }
 }
 
-/** Sentinels also know replicas that are disconnected, and former masters. */
-export async function replicasAtSentinels(platform: Platform, group: Source): Promise<HostAndPort[]> {
-  return group.mode === 'sentinel' ? await listAtSentinels(platform, group, 'REPLICAS') : [];
+/** Sentinels also know disconnected replicas and former masters. Until a failover ends, they list the replaced master only as the master. */
+export async function serversAtSentinels(platform: Platform, group: Source): Promise<HostAndPort[]> {
+  if (group.mode !== 'sentinel') return [];
+  const masters = await listAtSentinels(platform, group, 'MASTER');
+  return [...masters, ...(await listAtSentinels(platform, group, 'REPLICAS'))];
 }
 
 async function listAtSentinels(
   platform: Platform,
   group: Source,
-  kind: 'REPLICAS' | 'SENTINELS',
+  kind: 'MASTER' | 'REPLICAS' | 'SENTINELS',
 ): Promise<HostAndPort[]> {
   const sentinels = new Servers(platform, group.sentinelCredentials, group.timeoutMs);
   try {
@@ -102,7 +104,8 @@ async function listAtSentinels(
     );
     const answers = await answersOf(attempts);
     return (answers.length > 0 ? answers : [await attempts[0]])
-      .flatMap(([list]) => (Array.isArray(list) ? list.map(fieldsOf) : []))
+      .flatMap(([reply]) => (kind !== 'MASTER' && Array.isArray(reply) ? reply : [reply]))
+      .map(fieldsOf)
       .map((fields) => ({ host: fields?.get('ip') ?? '', port: Number(fields?.get('port')) }))
       .filter(({ port }) => port > 0 && port < 65536);
   } finally {
