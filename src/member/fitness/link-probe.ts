@@ -16,6 +16,7 @@ import {
   LINK_STALL_MS,
 } from '../times.js';
 import { LinkHistory } from './link-history.js';
+import { ThroughputBaseline } from './throughput-baseline.js';
 
 export interface LinkProbeOwner {
   connect(): ClientConnection;
@@ -35,6 +36,7 @@ export class LinkProbe {
   isServerIdle = true;
   /** There are several while a probe is late, because TCP backs off, and a firewall may have forgotten the first one. */
   private connections: ClientConnection[] = [];
+  private readonly baseline = new ThroughputBaseline();
   private timer: Timer | null = null;
   /** When the unanswered probe was first sent; null between probes. */
   private sentAtMs: number | null = null;
@@ -142,9 +144,15 @@ export class LinkProbe {
   private onAnswer(connection: ClientConnection, reply: Reply): void {
     const { nowMs, state, wasConnected } = this;
     const elapsedMs = nowMs - (this.sentAtMs ?? nowMs);
-    const [loadedAgoMs, isIdle] = Array.isArray(reply) ? reply : [];
+    const [loadedAgoMs, isIdle, heavyAgoMs, heavyBytesPerSecond] = Array.isArray(reply) ? reply : [];
+    const bytesPerSecond = Number(heavyAgoMs) <= elapsedMs ? Number(heavyBytesPerSecond) : 0;
     const isOverdue = nowMs - this.overdueAtMs >= LINK_STALL_MS / 2;
-    const isStall = isOverdue && wasConnected && Number(loadedAgoMs) > elapsedMs;
+    const isStall =
+      isOverdue &&
+      wasConnected &&
+      Number(loadedAgoMs) > elapsedMs &&
+      !this.baseline.mayCongest(nowMs, bytesPerSecond);
+    this.baseline.add(nowMs, isOverdue ? 0 : bytesPerSecond);
     if (wasConnected) this.history.add(nowMs, elapsedMs, isStall);
     this.isServerIdle = isIdle !== 0;
     this.state = 'up';
