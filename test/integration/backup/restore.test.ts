@@ -165,7 +165,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const refused = await restore(file, target);
     expect(refused).toMatchObject({
       status: 1,
-      errors: expect.stringMatching(/has 1 key\. With --replace.*\n.*unchanged/),
+      errors: expect.stringMatching(/has 1 key\. Add --replace.*\n.*unchanged/),
     });
     const dry = await restore(file, target, '--replace', '--dry-run', '--json');
     expect(JSON.parse(dry.output)).toMatchObject({

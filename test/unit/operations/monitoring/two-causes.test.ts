@@ -43,7 +43,7 @@ test.each([
   ['a short list', OTHER_LIST, 'restart c with --members a,b,c'],
   ['a list of one', 'A member has a wrong list', 'Restart it with --members a,b,c'],
   ['a full disk', FULL_DISK, 'Free or repair it'],
-  ['no link to b', 'The network between b and c fails', 'Check the network'],
+  ['no link to b', 'The network between b and c is failing', 'Check the network'],
 ] as const)('%s at c and a dead master are two causes', async (fault, title, step) => {
   const world = after(formed(), FAULTS[fault], (each) => each.kill('a'));
   for (const host of ['b', 'c']) {

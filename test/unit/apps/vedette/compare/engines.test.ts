@@ -70,7 +70,7 @@ test.each<[string, string[], EngineName[], string[], string[]]>([
 
 test('a missing program is named before any trial', async () => {
   await expect(findEngines(withPath(redis), { engine: ['valkey'] })).rejects.toThrow(
-    /no valkey-server on the path/,
+    /no valkey-server on the PATH/,
   );
   await expect(findEngines(withPath(redis), { engine: ['stock'], stockBin: [directory] })).rejects.toThrow(
     `no redis-server or valkey-server in ${directory}`,
