@@ -196,6 +196,8 @@ test('a master is killed by its button, and each phase appears', async () => {
   await page.setViewportSize({ width: 1400, height: 900 });
   await page.evaluate("document.querySelector('aside').style.height = '5000px'");
   const load = await page.locator('.cards').first().boundingBox();
-  expect(load!.y + Number(await page.evaluate('scrollY')), 'the load is beside a long sidebar').toBeLessThan(5000);
+  expect(load!.y + Number(await page.evaluate('scrollY')), 'the load is beside a long sidebar').toBeLessThan(
+    5000,
+  );
   expect(errors).toEqual([]);
 });

@@ -134,7 +134,9 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
   };
   for (const port of [flags.port, flags.replicaPort])
     if (port !== undefined && (await hasListener(platform, flags.bind, port)))
-      command.error(`vedette: Cannot listen on ${formatAddress({ host: flags.bind, port })}: Address already in use`);
+      command.error(
+        `vedette: Cannot listen on ${formatAddress({ host: flags.bind, port })}: Address already in use`,
+      );
   const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags, log) : platform, settings, log);
   const site =
     flags.metricsPort === undefined

@@ -99,14 +99,14 @@ function Page() {
           <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
         </aside>
         {lab !== null && <Load lab={lab} act={act} />}
-      <LoadCards>
-        <Card
-          title="Commands per second"
-          hint={served === undefined ? 'at the masters' : 'from applications'}
-        >
-          <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
-        </Card>
-      </LoadCards>
+        <LoadCards>
+          <Card
+            title="Commands per second"
+            hint={served === undefined ? 'at the masters' : 'from applications'}
+          >
+            <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
+          </Card>
+        </LoadCards>
       </main>
     </>
   );

@@ -137,7 +137,10 @@ function optionGroups(): Record<string, Option[]> {
         '--bind <address>',
         "comma-separated addresses to listen on (default: those of the member's name)",
       ),
-      new Option('-p, --port <port>', 'the client port of members that are listed without a port')
+      new Option(
+        '-p, --port <port>',
+        "the client port of members that are listed without a port; with --proxy-only, the proxy's port, and such members may use it or 6379",
+      )
         .argParser(portNumber)
         .default(CLIENT_PORT),
     ],
