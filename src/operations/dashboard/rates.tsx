@@ -24,7 +24,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
     Chart.defaults.color = '#808890';
     const grid = { color: '#80808030' };
     const ticks = {
-      maxTicksLimit: 4,
+      maxTicksLimit: 2,
       maxRotation: 0,
       callback: (ms: number | string) => TIME.format(Number(ms)),
     };

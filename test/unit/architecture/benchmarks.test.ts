@@ -15,7 +15,10 @@ test('without a name the runner lists every benchmark with a description', () =>
 });
 
 test('a benchmark gets its options, and has a help text', () => {
-  expect(bench('against', '--wrong')).toMatchObject({ status: 1, stderr: expect.stringContaining("'--wrong'") });
+  expect(bench('against', '--wrong')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining("'--wrong'"),
+  });
   expect(bench('failover', '--help').stdout).toContain('npm run bench -- failover [--trials');
 });
 

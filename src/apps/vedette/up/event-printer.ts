@@ -50,9 +50,11 @@ export class EventPrinter {
       step,
       observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member,
     );
-    if (words === null || this.shownSteps.has(`${step.sign} ${words}`)) return;
-    this.shownSteps.add(`${step.sign} ${words}`);
-    this.print(step, sighting, withNames(words, this.publicAddresses));
+    if (words === null) return;
+    const text = withNames(words, this.publicAddresses);
+    if (this.shownSteps.has(`${step.sign} ${text}`)) return;
+    this.shownSteps.add(`${step.sign} ${text}`);
+    this.print(step, sighting, text);
   }
 
   private print(step: LiveStep, { timeMs, observer, event }: Sighting, detail: string): void {

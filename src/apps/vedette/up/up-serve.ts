@@ -72,7 +72,12 @@ class ServeDemonstration implements Demonstration {
   }
 
   get publicAddresses(): ReadonlyMap<string, string> {
-    return new Map(this.topology.names.map((name) => [formatAddress(addressOf(name, 'server')), name]));
+    const kinds = ['server', 'sentinel'] as const;
+    return new Map(
+      this.topology.names.flatMap((name) =>
+        kinds.map((kind) => [formatAddress(addressOf(name, kind)), name]),
+      ),
+    );
   }
 
   access(): Promise<Access> {
