@@ -151,7 +151,7 @@ function typedWords(platform: Platform, program: string): string[] {
 function loginWords(flags: LoginFlags): LoginWords {
   const wordsOf = (user?: string, password?: string, file?: string): string[] => [
     ...(user === undefined ? [] : ['--user', user]),
-    ...(file !== undefined ? ['--password-file', file] : password === undefined ? [] : ['--askpass']),
+    ...(file !== undefined ? ['--password-file', file] : password ? ['--askpass'] : []),
   ];
   const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = flags;
   const server = wordsOf(user, password, passwordFile);

@@ -24,7 +24,8 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
     Chart.defaults.color = '#808890';
     const grid = { color: '#80808030' };
     const ticks = {
-      maxTicksLimit: 2,
+      maxTicksLimit: 4,
+      includeBounds: false,
       maxRotation: 0,
       callback: (ms: number | string) => TIME.format(Number(ms)),
     };
