@@ -2,7 +2,7 @@
  * Compares three machines with `--shards` to an unsharded group, whose count is 0: the idle cost of a machine, the CPU time of a request
  * in each process, the master's CPU time for a BullMQ job through the proxy and directly, and the pause when a machine loses power.
  *
- *   unshare --net node test/bench/shards.mjs [--shards 0,1,2,4] [--parts idle,requests,bullmq,loss] [--rounds 5] [--requests 50000]
+ *   unshare --net npm run bench -- shards [--shards 0,1,2,4] [--parts idle,requests,bullmq,loss] [--rounds 5] [--requests 50000]
  *     [--jobs 2000] [--idle-seconds 30] [--port 12500]
  */
 import { rmSync } from 'node:fs';
