@@ -64,7 +64,9 @@ test('an installation is small, and has the licences of the bundled libraries', 
   };
   const ofDependencies = Object.entries(packages)
     .flatMap(([path, { dev }]) => (path === '' || dev ? [] : join(MODULES, '..', path)))
-    .flatMap((path) => readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => join(path, name)));
+    .flatMap((path) =>
+      readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => join(path, name)),
+    );
   const paths = [...packed.map((name) => join(installed.directory, name)), ...ofDependencies];
   expect(paths.length).toBeLessThan(2400);
   expect(paths.reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(29_000_000);
@@ -72,16 +74,20 @@ test('an installation is small, and has the licences of the bundled libraries', 
     expect(packedText('dist/THIRD-PARTY-LICENSES.txt')).toContain(`\n${name} `);
 });
 
-test('the SBOM lists every library in the bundles, and the declared versions', () => {
+test('the SBOM lists every library that the source imports, and the declared versions', () => {
   const { components } = JSON.parse(packedText('dist/sbom.cdx.json')) as {
     components: { name: string; purl: string }[];
   };
-  const bundled = packed
-    .filter((name) => /^dist.*\.[cm]?js$/.test(name))
-    .flatMap((name) => [...packedText(name).matchAll(/\/\/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/g)])
+  const source = join(MODULES, '../src');
+  const imports = /^(?:import|export|\}).* from '(?!node:)((?:@[\w-]+\/)?\w[\w.-]*)/gm;
+  const bundled = readdirSync(source, { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.tsx?$/.test(name))
+    .flatMap((name) => [...readFileSync(join(source, name), 'utf8').matchAll(imports)])
     .map(([, name]) => name);
   expect(bundled).toContain('@aws-sdk/client-s3');
-  expect(components.map(({ name }) => name)).toEqual(expect.arrayContaining([...new Set(bundled), 'chart.js']));
+  expect(components.map(({ name }) => name)).toEqual(
+    expect.arrayContaining([...new Set(bundled), 'redis-errors']),
+  );
   const { dependencies } = JSON.parse(packedText('package.json')) as { dependencies: Record<string, string> };
   for (const [name, version] of Object.entries(dependencies))
     expect(components.map(({ purl }) => purl)).toContain(`pkg:npm/${name}@${version}`);
