@@ -157,8 +157,8 @@ function* evenVoters(scene: Scene): Iterable<Observation> {
 }
 
 function* oneHost(scene: Scene): Iterable<Observation> {
-  const voters = scene.shell.isServed && scene.readings.mode === 'sentinel' ? 'members' : 'voters';
   for (const group of electorates(scene)) {
+    const voters = scene.shell.isServed && group.electors !== 'masters' ? 'members' : 'voters';
     const hosts = new Set(group.voters.map(machineOf));
     if (hosts.size > 1) continue;
     yield {
