@@ -27,7 +27,10 @@ export function followBacklogSize({ config, platform }: Server, resize: (sizeByt
         config.assign('repl-backlog-follows-maxmemory', false);
       if (values['repl-backlog-follows-maxmemory']) {
         const limitBytes = memoryLimitBytes(values);
-        const sizeBytes = limitBytes > 0 ? derivedBacklogBytes(limitBytes) : clamped(platform.memory.limitBytes() * SHARE_OF_LIMIT);
+        const sizeBytes =
+          limitBytes > 0
+            ? derivedBacklogBytes(limitBytes)
+            : clamped(platform.memory.limitBytes() * SHARE_OF_LIMIT);
         config.assign('repl-backlog-size', sizeBytes);
       }
       appliedBytes = values['repl-backlog-size'];

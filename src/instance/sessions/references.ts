@@ -52,14 +52,18 @@ export function collectReads(command: Command, request: Request, reads: string[]
   } else if (command.spec.group === 'scripting') {
     const count = Math.min(request.safeInteger(2), request.count - 3, MOST_READS_PER_COMMAND);
     for (let index = 3; index < 3 + count; index++)
-      if (caller === undefined || isLongString(caller, request, index)) reads.push(['get', request.text(index)]);
+      if (caller === undefined || isLongString(caller, request, index))
+        reads.push(['get', request.text(index)]);
   }
 }
 
 /** The scripts of job queues declare a dozen keys of other types, and trying a read of each would cost as much as the script. */
 function isLongString({ database, server }: Client, request: Request, index: number): boolean {
   const entry = database.at(request, index);
-  return entry.type === TypeCode.String && entry.sizeBytes + BULK_FRAME_BYTES >= server.knobs.sessionReferencedBytes;
+  return (
+    entry.type === TypeCode.String &&
+    entry.sizeBytes + BULK_FRAME_BYTES >= server.knobs.sessionReferencedBytes
+  );
 }
 
 export class References {

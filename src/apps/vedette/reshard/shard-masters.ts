@@ -100,13 +100,19 @@ export class ShardMasters {
   }
 }
 
-function memoryIn(info: InfoFields): Record<'dataBytes' | 'baseBytes' | 'backlogBytes' | 'limitBytes', number> {
+function memoryIn(
+  info: InfoFields,
+): Record<'dataBytes' | 'baseBytes' | 'backlogBytes' | 'limitBytes', number> {
   const bytes = (field: string): number => Number(info.get(field) ?? 0);
-  const baseBytes =
-    bytes('used_memory_startup') + bytes('used_memory_scripts') + bytes('mem_clients_normal');
+  const baseBytes = bytes('used_memory_startup') + bytes('used_memory_scripts') + bytes('mem_clients_normal');
   const streamBytes = bytes('mem_replication_backlog') + bytes('mem_not_counted_for_evict');
   const dataBytes = Math.max(0, bytes('used_memory') - baseBytes - streamBytes);
-  return { dataBytes, baseBytes, backlogBytes: bytes('repl_backlog_size'), limitBytes: bytes('maxmemory') || Infinity };
+  return {
+    dataBytes,
+    baseBytes,
+    backlogBytes: bytes('repl_backlog_size'),
+    limitBytes: bytes('maxmemory') || Infinity,
+  };
 }
 
 /** The reply has `[slot, ['key-count', count]]` for each slot. */

@@ -15,7 +15,14 @@ function shardsWith(borders: readonly number[], remaining: number, limitBytes = 
   return [...borders, SLOT_COUNT].map((end, index) => {
     const first = index === 0 ? 0 : borders[index - 1];
     const slotBytes = new Map(Array.from({ length: end - first }, (_, at) => [first + at, bytesPerSlot]));
-    return { name: `s${index}`, isDraining: index >= remaining, slotBytes, baseBytes: 60, backlogBytes: 40, limitBytes };
+    return {
+      name: `s${index}`,
+      isDraining: index >= remaining,
+      slotBytes,
+      baseBytes: 60,
+      backlogBytes: 40,
+      limitBytes,
+    };
   });
 }
 
