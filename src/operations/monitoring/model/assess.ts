@@ -43,7 +43,9 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
     voters: votes,
     forecast: served?.named(verdict.text) ?? verdict.text,
     verdict,
-    consistency: consistencyOf({ master, replicas }, timeMs),
+    consistency: consistencyOf({ master, replicas }, timeMs, (server) =>
+      slotCount === undefined || served === null ? server : served.nameOf(server),
+    ),
   }));
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;

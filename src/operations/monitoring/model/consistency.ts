@@ -12,6 +12,7 @@ export const CONSISTENCY_OUTCOMES = ['consistent', 'incomplete', 'inconsistent']
 export function consistencyOf(
   { master, replicas }: Pick<Group, 'master' | 'replicas'>,
   nowMs: number,
+  nameOf = (server: string): string => server,
 ): ConsistencyStatus | undefined {
   const number = (info: Fields, name: string): number => numberIn(info, `consistency_${name}`) ?? 0;
   const newest = [master, ...replicas]
@@ -19,7 +20,8 @@ export function consistencyOf(
     .sort((a, b) => number(b, 'term') - number(a, 'term') || number(b, 'offset') - number(a, 'offset'))
     .at(0);
   if (newest === undefined) return undefined;
-  const names = (name: string): string[] => newest.get(`consistency_${name}`)?.match(/[^,]+/g) ?? [];
+  const names = (name: string): string[] =>
+    newest.get(`consistency_${name}`)?.match(/[^,]+/g)?.map(nameOf) ?? [];
   return {
     outcome: CONSISTENCY_OUTCOMES.find((each) => each === newest.get('consistency_outcome')) ?? 'incomplete',
     ageMs: Math.max(0, nowMs - number(newest, 'time_ms')),
