@@ -280,6 +280,8 @@ export class SlotImports {
     entry.message = reason;
     this.change(aborted, 'failed');
     context.log.notice(`Slots ${entry.ranges} were not taken: ${reason}.`);
+    // A large RESTORE may be half read. It must not create its key after the others have been deleted.
+    client.isImportingSlots = client.isAsking = false;
     client.closeAfterReply = true;
     client.scheduleFlush();
     // After a change of role the new master decides.

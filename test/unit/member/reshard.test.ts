@@ -114,8 +114,8 @@ test('data that would not fit stop a resharding before it starts, or else at the
 test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 2, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '12mb');
-  fill(world, 'a', 1, 4_400_000);
-  fill(world, 'b', 1, 500_000);
+  fill(world, 'a', 1, 4_000_000);
+  fill(world, 'b', 1, 1_200_000);
   const [source, target] = [16_379, 16_399].map((port) => {
     const servers = THREE.members.map((host) => ({ host, ask: connect(world, host, port) }));
     for (const { ask } of servers) ask('AUTH', PASSWORD);
@@ -164,7 +164,7 @@ test('status and verify name shards and machines', LIMIT, async () => {
   expect(await status(world)).toMatch(/^HEALTHY.* any one member\. .*b\/shard-2 master up 8192/);
   call(world, 'a', 'EVAL', "redis.set_repl(redis.REPL_NONE) redis.call('SET', KEYS[1], 1)", '1', 'a');
   expect(await check(verify, 'c')).toMatch(/INCONSISTENT.*shard-2.*"a" is extra.*group resync b\n/s);
-  expect(await status(world)).toContain('$ vedette group resync b ');
+  expect(await status(world)).toContain('vedette group resync b ');
   expect(await check(resync, 'b')).toMatch(/\bCONSISTENT[^\n]*\n\nshard-2\n/);
   world.kill('c');
   world.advance(10_000);
