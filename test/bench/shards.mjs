@@ -31,8 +31,8 @@ const PASSWORD = 'secret';
 const REST_MS = 12_000;
 /** Enough for each shard to have one. */
 const COUNTERS = 16;
-/** These fill BullMQ's stream of events. */
-const WARM_UP_JOBS = 3000;
+/** These fill BullMQ's stream of events, and let V8 compile both paths. */
+const WARM_UP_JOBS = 8000;
 const PARTS = { idle, requests, bullmq, loss };
 const options = readOptions({
   shards: [0, 1, 2, 4],
