@@ -23,6 +23,8 @@ const SAMPLE_INTERVAL_MS = 1000;
 const SAMPLE_SIZE = 5;
 /** With shard elections the samples are enough for the nodes of other shards. One that they miss for so many rounds gets a PING. */
 const UNSAMPLED_ROUNDS = 3;
+/** PINGs are most of the cost of a node that no application uses, so it sends them this many times less often. */
+const IDLE_FACTOR = 8;
 /**
  * Redis checks its nodes every 100 ms (clusterCron), so that a shorter timeout has no effect there. Here it would
  * make nodes suspect each other during a round trip, and send PINGs without a pause.
@@ -52,11 +54,13 @@ export interface FailureDetectorParts {
   readonly deadMasters: DeadMasters;
   readonly silence: MasterSilence;
   readonly random: Randomness;
+  /** The node shares its machine with other shards, and neither a command nor a change of the cluster has come for some seconds. */
+  readonly isIdle: () => boolean;
 }
 
 export class FailureDetector {
   private readonly records = new Map<KnownNode, FailureRecord>();
-  private nextSampleMs = 0;
+  private sampledAtMs = -Infinity;
 
   constructor(private readonly parts: FailureDetectorParts) {}
 
@@ -92,6 +96,13 @@ export class FailureDetector {
   private get pingIntervalMs(): number {
     const configured = this.parts.context.values['cluster-ping-interval'];
     return configured === 0 ? Math.floor(this.timeoutMs / 2) : configured;
+  }
+
+  /** A shard that elects by itself has its own heartbeats, and any change of its state ends the idleness. */
+  private get slowdown(): number {
+    const { view, values } = this.parts.context;
+    const maySlowDown = view.electsInShard && values['cluster-ping-interval'] === 0;
+    return maySlowDown && this.parts.isIdle() ? IDLE_FACTOR : 1;
   }
 
   /** No failover of this shard depends on such a node, so a node's traffic need not grow with the size of the cluster. */
@@ -239,7 +250,9 @@ export class FailureDetector {
   private check(node: KnownNode, nowMs: number): number {
     const { timeoutMs } = this;
     const roundMs = this.isOnlySampled(node) ? this.parts.context.view.nodeCount * SAMPLE_INTERVAL_MS : 0;
-    const pingIntervalMs = Math.max(this.pingIntervalMs, UNSAMPLED_ROUNDS * roundMs);
+    const pingIntervalMs =
+      (node.health === 'alive' ? this.slowdown : 1) *
+      Math.max(this.pingIntervalMs, UNSAMPLED_ROUNDS * roundMs);
     if (nowMs >= this.linkReplacementMs(node)) this.parts.bus.reconnect(node);
     if (node.pingSentMs === 0 && (node.hasNoAddress || nowMs > node.pongReceivedMs + pingIntervalMs))
       this.ping(node);
@@ -283,10 +296,14 @@ export class FailureDetector {
     return Math.max(link.createdAtMs + this.timeoutMs, overdueMs, silenceEndMs) + 1;
   }
 
+  private get nextSampleMs(): number {
+    return this.sampledAtMs + this.slowdown * SAMPLE_INTERVAL_MS;
+  }
+
   /** Returns the time of the next sample. */
   private sample(nowMs: number): number {
     if (nowMs < this.nextSampleMs) return this.nextSampleMs;
-    this.nextSampleMs = nowMs + SAMPLE_INTERVAL_MS;
+    this.sampledAtMs = nowMs;
     const { context, bus, messenger, random } = this.parts;
     const nodes = [...context.view.nodes];
     let oldest: KnownNode | null = null;

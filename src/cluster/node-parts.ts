@@ -28,13 +28,12 @@ import { NodeSuspicions } from './node-suspicions.js';
 import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
 import { OwnRole } from './own-role.js';
-import { lacksVoters } from './rules/serving-state.js';
+import { lacksVoters, ServingState } from './rules/serving-state.js';
 import { SlotOwnership } from './ownership.js';
 import { Placement } from './placement.js';
 import { RecalledSlots } from './recalled-slots.js';
 import { Receiver } from './receiver.js';
 import { EndedImports } from './rules/ended-imports.js';
-import { ServingState } from './rules/serving-state.js';
 import { SlotMigrations } from './slot-migration/slot-migrations.js';
 import { Standstill } from './standstill.js';
 import { StateMonitor } from './state-monitor.js';
@@ -126,7 +125,14 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const deadMasters = new DeadMasters({ context, network: server.tls.replicationNetwork, scheduler, events });
   const { silence } = group;
   silence.listeners.push(() => scheduler.wake());
+  let isIdle = false;
+  server.cronTasks.push(() => {
+    const wasIdle = isIdle;
+    isIdle = server.cronTimer.isResting && context.values['maxmemory-divisor'] > 1;
+    if (wasIdle && !isIdle) scheduler.wake();
+  });
   const detector = new FailureDetector({
+    isIdle: () => isIdle,
     context,
     bus,
     messenger,

@@ -269,6 +269,7 @@ export class Proxy {
     clients.add(client);
     counters.clients = clients.size;
     counters.connections++;
+    if (route instanceof ShardMap && clients.size === 1) route.wake();
     // A TLS handshake, or a wait in a reconnect storm, may end after the port was closed.
     if (this.phase !== 'running' || this.isRefusing) client.destroy();
     else if (clients.size > context.settings.maxClients) client.close(TOO_MANY_CLIENTS);

@@ -62,6 +62,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly usesHostNames?: boolean;
   /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
   readonly isToldMaster?: boolean;
+  /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */
+  readonly mayBeDormant?: boolean;
   /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master. */
   readonly durableServers?: () => readonly HostAndPort[];
 }

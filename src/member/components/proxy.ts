@@ -102,6 +102,7 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,
+      mayBeDormant: owner === 'member' && isSharded(list),
       durableServers: owner === 'front' ? servers : undefined,
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,

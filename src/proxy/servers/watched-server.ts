@@ -31,6 +31,8 @@ const BUSY_REPORT_MS = 1500;
 export const RESTING_POLL_MS = 1000;
 /** A subscribed proxy without traffic asks only to find a dead connection. */
 const KEEP_ALIVE_MS = 5000;
+/** See `mayBeDormant`. */
+export const DORMANT_POLL_MS = 10_000;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
@@ -42,6 +44,7 @@ export interface Term {
 
 export interface ServerWatcher {
   readonly isResting?: boolean;
+  readonly isDormant?: boolean;
   /** Changes are pushed, so the role is verified only when the traffic of a shared link stops. */
   readonly isSubscribed?: boolean;
   /** The server has reported its role. @param askedAtMs when the question was sent */
@@ -137,6 +140,10 @@ export class WatchedServer {
     this.check();
   }
 
+  wake(): void {
+    if (this.poll?.intervalMs === DORMANT_POLL_MS) this.check();
+  }
+
   /** A shared link has sent commands. */
   noteOutput(): void {
     if (this.silence === null) this.noteInput();
@@ -209,6 +216,7 @@ export class WatchedServer {
     if (this.connection === null && this.hasToldSuccessor) return RESTING_POLL_MS;
     if (this.report === null || this.isReplaced) return this.pollIntervalMs;
     if (this.sharesLinks && this.watcher.isSubscribed === true) return KEEP_ALIVE_MS;
+    if (this.watcher.isDormant === true) return DORMANT_POLL_MS;
     return this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs;
   }
 

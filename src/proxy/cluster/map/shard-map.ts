@@ -11,8 +11,9 @@ import { ReplyError } from '../../../client/reply.js';
 import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Timer } from '../../../base/platform/platform.js';
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import type { ProxyContext } from '../../context.js';
-import { RESTING_POLL_MS } from '../../servers/watched-server.js';
+import { DORMANT_POLL_MS, RESTING_POLL_MS } from '../../servers/watched-server.js';
 import type { Holdings } from './holdings.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
@@ -66,6 +67,7 @@ export class ShardMap {
   private timer: Timer | null = null;
   private turn = 0;
   private polledAtMs = -Infinity;
+  private isDormant = false;
   private lastWarning = '';
   /** The nodes that the last master with a quorum did not reach. */
   private suspectedIds: readonly string[] = [];
@@ -136,6 +138,13 @@ export class ShardMap {
   start(): void {
     this.schedule();
     for (const seed of this.seeds) this.poll.ask(seed);
+  }
+
+  /** Called for the first client, which must not wait for the next poll of a dormant proxy. */
+  wake(): void {
+    if (this.timer === null || this.context.settings.mayBeDormant !== true) return;
+    for (const { server } of this.shards) server.wake();
+    if (this.isDormant) this.tick();
   }
 
   stop(): void {
@@ -222,7 +231,11 @@ export class ShardMap {
       this.context.counters.clients > 0 &&
       this.troubled.some(({ isAvailable, lostAtMs }) => isAvailable || this.nowMs - lostAtMs < HURRY_MS);
     this.timer?.cancel();
-    this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : POLL_MS, () => this.tick());
+    this.isDormant =
+      this.available.reduce((sum, { isDormant, slotCount }) => sum + (isDormant ? slotCount : 0), 0) ===
+      SLOT_COUNT;
+    const delayMs = isHurried ? HURRIED_POLL_MS : this.isDormant ? DORMANT_POLL_MS : POLL_MS;
+    this.timer = this.context.platform.timers.after(delayMs, () => this.tick());
   }
 
   private tick(): void {

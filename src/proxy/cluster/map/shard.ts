@@ -90,6 +90,10 @@ export class Shard implements Route, ServerWatcher {
     return this.isAvailable && this.context.counters.clients === 0;
   }
 
+  get isDormant(): boolean {
+    return this.isResting && this.context.settings.mayBeDormant === true;
+  }
+
   /** The node that a new link must reach. */
   get expectedId(): string {
     return (this.heir ?? this).masterId;
