@@ -14,7 +14,7 @@ import { ConfigFiles } from './config-files.js';
 import { LedgerExchange } from './ledger-exchange.js';
 import type { Quorum } from './quorums.js';
 import { ServerAccess, type ChangeCoordinator, type ServerAccessContext } from './server-access.js';
-import { ServerLink } from './server-link.js';
+import type { ServerLink } from './server-link.js';
 
 export interface AdministratorContext extends ServerAccessContext {
   readonly self: MemberName;

@@ -7,6 +7,7 @@
  */
 import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
+import { shardedLayoutOf } from '../model/layout.js';
 import { dataMembers, describeList, isSharded, majorityOf, type MemberName } from '../model/member-list.js';
 import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
 import type { Group, Report } from '../model/report.js';
@@ -75,7 +76,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
     return { kind: 'wait', notes: [{ kind: 'problem', text: `${names} belong to different groups.` }] };
   }
   const { name, list } = best.report;
-  if (list.isCluster !== own.list.isCluster || isSharded(list) !== isSharded(own.list))
+  if (list.isCluster !== own.list.isCluster || (shardedLayoutOf(best.group) !== null) !== isSharded(own.list))
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
   if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
   const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder. But if it has only lost member/, it may have that group's last writes. Then restore that.`;

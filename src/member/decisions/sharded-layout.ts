@@ -1,6 +1,7 @@
 /** The versions of a sharded layout: the first one, those that an operator requests, and the steps to their targets. Pure. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import {
+  hostsIn,
   isPlaced,
   isSameShard,
   memoryDivisorOf,
@@ -83,7 +84,10 @@ export function decideChange(
   request: LayoutRequest,
 ): ShardedLayout | string {
   const { shardCount = shardCountOf(layout), machines = layout.machines } = request;
-  const problem = problemOfList({ names: machines, witnesses: [], isCluster: true, shardCount });
+  const problemOf = (names: readonly MemberName[]): string | null =>
+    problemOfList({ names, witnesses: [], isCluster: true, shardCount });
+  // The machines that leave need their ports until the end.
+  const problem = problemOf(machines) ?? problemOf([...new Set([...machines, ...hostsIn(layout)])]);
   if (problem !== null) return problem;
   const added = machines.filter((name) => !layout.machines.includes(name));
   const unlisted = added.find(

@@ -99,7 +99,7 @@ export class ShardServers extends Servers {
     );
     const notes = placed.flatMap(({ server, shard }) => {
       const view = views.of(server.supervisor.name);
-      invariant(view !== undefined, 'each server of the layout has a view');
+      if (view === undefined) return [];
       server.hasCopyTurn = copyTurn.holder === server;
       return [
         ...this.noteFailure(() => server.supervise(view, shard, rewriteTurn.holder === server)),

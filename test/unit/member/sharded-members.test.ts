@@ -1,5 +1,6 @@
 /** Members with `--shards`, whose layout stays as it was formed. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { copyFolder } from '../../../src/apps/simulator/serve/mistakes.js';
 import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
@@ -214,4 +215,31 @@ test('a sidecar proxy finds out that its group is sharded, and answers the comma
   world.until(() => replies.length === 5, LIMIT_MS);
   expect(replies).toEqual(['OK', 1, 1, 1, 1]);
   whileWriting(world, 'app', () => world.losePower('a'));
+});
+
+test('copies of all directories become a separate group with the same shards', () => {
+  const world = formed(TWO_SHARDS);
+  const copies = ['x', 'y', 'z'];
+  for (const key of QUARTER_KEYS) call(world, 'a', 'SET', key, key);
+  world.advance(2500);
+  members.forEach((host, index) => copyFolder(world, host, copies[index]));
+  for (const host of copies) world.start(host, { ...TWO_SHARDS, members: copies });
+  world.advance(1000);
+  expect(world.order('y', 'separate')).toBeNull();
+  untilConverged(world, copies);
+  expect(call(world, 'x', 'DEL', ...QUARTER_KEYS)).toBe(4);
+  expect(call(world, 'a', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);
+});
+
+test('an idle group serves its first client soon after the loss of a machine, and only its members look names up', () => {
+  const world = new ServedWorld();
+  const lookUp = vi.spyOn(world.virtualWorld.network.names, 'lookUp');
+  formed(TWO_SHARDS, world).advance(20_000);
+  const [master] = world.mastersOf(1);
+  const other = members.find((host) => host !== master)!;
+  world.losePower(master);
+  const lostAtMs = world.nowMs;
+  expect(QUARTER_KEYS.map((key) => call(world, other, 'INCR', key))).toEqual([1, 1, 1, 1]);
+  expect(world.nowMs - lostAtMs).toBeLessThan(1500);
+  expect(new Set(lookUp.mock.calls.map(([{ name }]) => name))).toEqual(new Set(members));
 });
