@@ -115,7 +115,7 @@ test('a member says that the masters are spread unevenly, until it has taken its
   world.start(master);
   untilReady(world, members);
   world.advance(2000);
-  expect(world.notesOf(master).join()).toContain('The loss of one zone may stop the cluster');
+  expect(world.notesOf(master).join()).toContain('is about to take its shard back');
   world.advance(15_000);
   expect(world.masters).toContain(master);
   expect(world.notesOf(master)).toEqual([]);
