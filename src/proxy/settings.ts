@@ -60,6 +60,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly isSpreadByNodes?: (args: readonly string[]) => boolean;
   /** Reach the nodes of a cluster by the host names that they announce, because their certificates have these. */
   readonly usesHostNames?: boolean;
+  /** The stable name of the shard whose node announces this address. A shard without one is named by its slots. */
+  readonly shardNameAt?: (node: HostAndPort) => string | undefined;
   /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
   readonly isToldMaster?: boolean;
   /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */

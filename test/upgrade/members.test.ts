@@ -182,7 +182,7 @@ test('servers of both releases make changes without a delay, and the release ope
   expect(group.ask('a', 6379, 'ACL', 'GETUSER', 'app')).toContain('~ba ~bb ~bc ~aa ~ab ~ac');
 });
 
-test('a cluster is upgraded, although a master fails meanwhile', () => {
+test('a cluster is upgraded, although masters fail meanwhile, and members can go back', () => {
   const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
   for (const host of 'aeibf') group.restart(host);
   const { master } = group;
@@ -193,16 +193,11 @@ test('a cluster is upgraded, although a master fails meanwhile', () => {
   for (const host of 'gcdh') group.restart(host);
   untilVotersAreDeclared(group);
   group.until(() => electingHosts(group).length === group.hosts.length);
-  for (const host of group.current.masters) group.current.kill(host);
+  const { masters } = group.current;
+  for (const host of masters) group.current.kill(host);
   group.expectAllWrites();
-});
-
-test('an upgraded cluster elects with votes again when members go back', () => {
-  const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
-  for (const host of group.hosts) group.restart(host);
-  group.until(() => electingHosts(group).length === group.hosts.length);
-  const { master } = group;
-  for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
+  for (const host of masters) group.start(host, group.released);
+  group.untilReady();
   expect(electingHosts(group)).toEqual([]);
   survivesItsMaster(group);
 });

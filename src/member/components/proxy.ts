@@ -7,12 +7,13 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { Detours } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
-import { hostsIn, shardedLayoutOf } from '../model/layout.js';
+import { hostsIn, shardedLayoutOf, shardName } from '../model/layout.js';
 import {
   addressOf,
   isSharded,
   proxyPortOf,
   serverName,
+  shardNumberAt,
   type MemberList,
   type MemberName,
 } from '../model/member-list.js';
@@ -106,6 +107,10 @@ export function createGroupProxy(
       durableServers: owner === 'front' ? servers : undefined,
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
+      shardNameAt: (node) => {
+        const number = isSharded(list) ? shardNumberAt(members(), node) : undefined;
+        return number === undefined ? undefined : shardName({ number });
+      },
       host: bindHost,
       port: addressOf(self, owner === 'member' ? proxyPortOf(list) : 'clients').port,
       masterUsername: username,

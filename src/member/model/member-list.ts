@@ -65,6 +65,19 @@ export function shardPorts(member: MemberName, shard: number): [server: number, 
   return [port, port + SHARD_BUS_OFFSET];
 }
 
+/** The number of the shard whose server has this address. Members on one host have separate ranges of ports, so the nearest one counts. */
+export function shardNumberAt(
+  members: readonly MemberName[],
+  { host, port }: HostAndPort,
+): number | undefined {
+  return members
+    .map((member) => addressOf(member, 'server'))
+    .filter((first) => first.host === host && first.port <= port)
+    .map((first) => 1 + (port - first.port) / SHARD_PORT_STEP)
+    .sort((a, b) => a - b)
+    .find(Number.isInteger);
+}
+
 /** The member that has this address. */
 export function nameAt({ host, port }: HostAndPort, kind: PortKind): MemberName {
   return formatAddress({ host, port: port - PORT_OFFSETS[kind] }) as MemberName;

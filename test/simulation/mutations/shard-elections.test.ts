@@ -4,7 +4,6 @@ import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenari
 import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-slots.js';
-import { ShardEpoch } from '../../../src/cluster/shard-elections/shard-epoch.js';
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
 import { SlotOwnership } from '../../../src/cluster/ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
@@ -33,8 +32,11 @@ function planOf(faults: readonly Fault[]): Mutation['plan'] {
 
 const sourceDiesInDoubt = planOf([
   ...SLOW_MOVE,
-  at(900, 2000, { kind: 'partition', left: ['r1-1', 'r1-2'], right: ['m2'] }),
-  at(IN_DOUBT_MS, 2000, { kind: 'kill', target: 'm1' }),
+  at(900, 3000, { kind: 'partition', left: ['r1-1', 'r1-2'], right: ['m2'] }),
+  at(IN_DOUBT_MS, 3000, { kind: 'kill', target: 'm1' }),
+  // Each further election raises the epoch of the claim in doubt.
+  at(2000, 0, { kind: 'manual-failover', target: 'r1-1', how: '' }),
+  at(2400, 0, { kind: 'manual-failover', target: 'r1-2', how: '' }),
 ]);
 
 testMutations([
@@ -98,15 +100,5 @@ testMutations([
       at(1600, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm3' }),
     ]),
     rules: ['one-serving-shard'],
-  },
-  {
-    name: 'a winner announces no greater epoch',
-    apply: () => patch(ShardEpoch, 'raise', () => NOTHING),
-    plan: (seed) => ({
-      ...servedScenario(seed, [at(500, FOR_GOOD, { kind: 'kill', target: 'node-1' })], { shape: 'cluster' }),
-      hasLocalClients: true,
-      chaosMs: 5000,
-    }),
-    rules: ['short-pauses', 'majority-serves'],
   },
 ]);

@@ -1,6 +1,6 @@
 /** The shards of a cluster of members do not depend on each other. */
 import { expect, test } from 'vitest';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { VirtualClient } from '../../support/proxied-cluster.js';
@@ -78,4 +78,25 @@ test('two members of one shard serve after a cold start, also through a new side
   const front = world.startFront('sidecar', CLUSTER);
   world.until(() => front.isReady, 5000);
   expectService(world, 'sidecar', 6379);
+});
+
+test('two shards on three machines survive the machine with both masters, and the proxy logs their names', () => {
+  const world = formed(
+    { ...THREE, isCluster: true, shardCount: 2, ...DEFAULT_TIMES },
+    new ServedWorld({}, 'verbose'),
+  );
+  const counter = new Counter(world, 'c');
+  world.advance(1000);
+  for (const port of [16379, 16399])
+    new VirtualClient(world.parts, `operator-${port}`, { host: 'a', port }).pipeline(
+      ['AUTH', PASSWORD],
+      'CLUSTER FAILOVER',
+    );
+  world.advance(1500);
+  world.losePower('a');
+  world.advance(1500);
+  expect([counter.problem, counter.longestWaitMs < 1000]).toEqual([null, true]);
+  expectService(world, 'c', 6379);
+  const log = world.machine('c').process.output.join('\n');
+  expect(log).toContain(`The master of shard-2 is ${world.virtualWorld.host('a').address}:16399`);
 });

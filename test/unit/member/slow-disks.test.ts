@@ -68,7 +68,7 @@ function clusterWithHangingDisks(hanging: string, dead = ''): ServedWorld {
   return world;
 }
 
-test('a master whose disk hangs is replaced before another shard needs its vote', () => {
+test('a master whose disk hangs does not delay the failover of another shard', () => {
   const world = clusterWithHangingDisks('a');
   world.kill('g');
   expect(clientAt(world, 'h', cluster)('INCR', '{a}')).toBe(1);

@@ -368,6 +368,10 @@ export class ShardMap {
         this.addShard(id, reachable);
       hasNewServer = shard.setMaster(id, reachable) || hasNewServer;
       shard.claim = `${configEpoch} ${slotsText(slots)}`;
+      const host = this.nodes.get(id)?.view.hostname ?? address.host;
+      shard.name =
+        this.context.settings.shardNameAt?.({ host, port: address.port }) ??
+        `the shard with slots ${slotsText(slots.slice(0, 1))}`;
       for (const { first, last } of slots) {
         owners.assign(first, last, shard, (former) => {
           losers.add(former);

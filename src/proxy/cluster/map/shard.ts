@@ -24,6 +24,8 @@ export class Shard implements Route, ServerWatcher {
   readonly scripts = new Map<string, 'loaded' | number>();
   readonly info: ShardInfo = new ShardInfo(this);
   server: WatchedServer;
+  /** For messages. */
+  name = 'a shard without slots';
   slotCount = 0;
   /** Counts the changes of the map in which it has lost slots. */
   lossCount = 0;
@@ -206,7 +208,7 @@ export class Shard implements Route, ServerWatcher {
     const { nodeId } = this.check;
     if (nodeId === null || nodeId === this.masterId || nodeId === this.strangerId) return;
     this.strangerId = nodeId;
-    this.context.log.warning(`The master of shard ${this.number} is not found. ${this.problem}`);
+    this.context.log.warning(`The master of ${this.name} is not found. ${this.problem}`);
   }
 
   private noteChange(usable: WatchedServer | null, nowMs: number): void {
@@ -215,13 +217,13 @@ export class Shard implements Route, ServerWatcher {
     if (usable === null) {
       this.pausedAtMs = nowMs;
       counters.pauses++;
-      return log.notice(`The commands for shard ${this.number} wait for a master. ${this.problem}`);
+      return log.notice(`The commands for ${this.name} wait for a master. ${this.problem}`);
     }
     const pausedMs = Math.round(nowMs - (this.pausedAtMs ?? nowMs));
     this.pausedAtMs = null;
     counters.pausedMs += pausedMs;
     if (lastUsed !== null && !sameAddress(lastUsed.address, usable.address)) counters.failovers++;
     const after = lastUsed === null ? '' : `, after a pause of ${pausedMs} ms`;
-    log.notice(`The master of shard ${this.number} is ${usable.name}${after}`);
+    log.notice(`The master of ${this.name} is ${usable.name}${after}`);
   }
 }

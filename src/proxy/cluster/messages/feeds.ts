@@ -178,7 +178,7 @@ export class Feeds {
   }
 
   private fail({ shard }: Feed, problem: string): void {
-    this.routing.abandon(missedMessages(`shard ${shard.number} ${problem}`));
+    this.routing.abandon(missedMessages(`${shard.name} ${problem}`));
   }
 }
 
