@@ -214,6 +214,8 @@ export const LINES = {
       'the size at which the AOF is rewritten at the latest, or 0; the free space on its disk',
     replica_dataset:
       '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no complete dataset](persistence.md#a-replica-cannot-follow-its-master)',
+    cluster_shard_elections:
+      '1 while the shard [elects its master by itself](../internals/cluster.md#shard-elections); otherwise absent',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',
     'sessions sessions_connected sessions_memory':
       '`INFO sessions`: all sessions, those with a connection, and their bytes',

@@ -108,7 +108,7 @@ export function createGroupProxy(
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
       shardNameAt: (node) => {
-        const number = isSharded(list) ? shardNumberAt(members(), node) : undefined;
+        const number = shardNumberAt(members(), node);
         return number === undefined ? undefined : shardName({ number });
       },
       host: bindHost,
