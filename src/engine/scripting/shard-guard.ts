@@ -11,6 +11,7 @@
  */
 import type { Entry } from '../../data/keyspace/entry.js';
 import type { DetachedValue } from '../../data/keyspace/value.js';
+import { StreamEnd } from '../../data/value-types/stream/stream-end.js';
 import {
   ALL_SHARD_NAMES,
   allShardCallError,
@@ -25,7 +26,7 @@ import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
-import { reversalOf, type Reversal } from './reversals.js';
+import { onlyAppends, reversalOf, type Reversal } from './reversals.js';
 
 /** A whole line of comment, a call with the literal name of a command for one shard, and the members of the API that call nothing. */
 const HARMLESS = new RegExp(
@@ -69,8 +70,11 @@ export class ShardGuard {
   isPostponed = false;
   /** Null while no copies are made. */
   private originals: BytesMap<Original> | null = null;
+  private readonly copies: DetachedValue[] = [];
   /** In the order of the writes. Those of a key precede its copy. */
   private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
+  /** The ends of large streams before the script's first append. They are older than the copies of their keys. */
+  private streamEnds: BytesMap<StreamEnd> | null = null;
   private reversingCommands = 0;
   private hasLastingEffects = false;
   private readonly slot: number;
@@ -91,8 +95,8 @@ export class ShardGuard {
   /** Frees the copies. */
   release(): void {
     if (this.originals === null) return;
-    for (const { value } of this.originals.values()) value?.free();
-    this.originals = null;
+    for (let copy; (copy = this.copies.pop()) !== undefined;) copy.free();
+    this.originals = this.streamEnds = null;
     this.reversals = [];
   }
 
@@ -149,6 +153,10 @@ export class ShardGuard {
 
   private end(error: string): string {
     const changed = new BytesMap<true>();
+    for (const key of this.streamEnds?.keys() ?? []) {
+      if (this.originals?.has(key) === false)
+        this.originals.set(key, this.originalOf(this.caller.database.named(key)));
+    }
     for (const [key, original] of this.originals ?? [])
       if (!this.restore(key, original)) changed.set(key, true);
     for (const { key, reversal } of this.reversals.toReversed()) {
@@ -177,8 +185,13 @@ export class ShardGuard {
     for (let i = 0; i < count; i++) {
       const key = request.text(positions[i]);
       if (originals.has(key)) continue;
-      const entry = this.caller.database.get(key);
-      const exists = entry !== undefined && !entry.isExpired;
+      const entry = this.caller.database.at(request, positions[i]);
+      const exists = entry.exists && !entry.isExpired;
+      if (exists && onlyAppends(command.fullName, request, entry)) {
+        const ends = (this.streamEnds ??= new BytesMap());
+        if (!ends.has(key)) ends.set(key, new StreamEnd(entry));
+        continue;
+      }
       const reversal =
         exists && this.mayReverse(entry) ? reversalOf(command.fullName, request, positions[i], entry) : null;
       if (reversal !== null) {
@@ -186,13 +199,15 @@ export class ShardGuard {
         this.reversingCommands += reversal.length;
         continue;
       }
-      originals.set(
-        key,
-        exists
-          ? { value: entry.freeze(), sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs }
-          : MISSING,
-      );
+      originals.set(key, this.originalOf(entry));
     }
+  }
+
+  private originalOf(entry: Entry): Original {
+    if (!entry.exists || entry.isExpired) return MISSING;
+    const value = entry.freeze();
+    this.copies.push(value);
+    return { value, sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs };
   }
 
   private mayReverse({ expiresAtMs }: Entry): boolean {
@@ -207,9 +222,10 @@ export class ShardGuard {
   private restore(key: string, { value, sizeBytes, expiresAtMs }: Original): boolean {
     if (value === null) return this.undoer.repair(['DEL', key]);
     const { server } = this.caller;
-    const payload = server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)
-      ? server.payloadOf(value)
-      : null;
+    if (!server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)) return false;
+    const truncated = this.streamEnds?.get(key)?.truncatedCopyOf(value);
+    const payload = server.payloadOf(truncated ?? value);
+    truncated?.free();
     return (
       payload !== null &&
       payload.length <= LONGEST_STRING_BYTES &&

@@ -25,6 +25,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
     const grid = { color: '#80808030' };
     const ticks = {
       maxTicksLimit: 4,
+      includeBounds: false,
       maxRotation: 0,
       callback: (ms: number | string) => TIME.format(Number(ms)),
     };

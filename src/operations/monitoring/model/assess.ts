@@ -34,15 +34,18 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);
   const findings = findingsFrom(observations);
-  const groups = judged.map(({ name, master, replicas, limits, votes, verdict }) => ({
+  const groups = judged.map(({ name, slotCount, master, replicas, limits, votes, verdict }) => ({
     name,
+    slotCount,
     master: master.address,
     replicas: replicas.map(({ address }) => address),
     isDurable: limits.membersOnly,
     voters: votes,
     forecast: served?.named(verdict.text) ?? verdict.text,
     verdict,
-    consistency: consistencyOf({ master, replicas }, timeMs),
+    consistency: consistencyOf({ master, replicas }, timeMs, (server) =>
+      slotCount === undefined || served === null ? server : served.nameOf(server),
+    ),
   }));
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;
