@@ -153,26 +153,20 @@ test('a replica outside the list is no member, and changes no finding about the 
   ]);
 });
 
-test.each([false, true])(
-  'the advice for two lost masters of three mends the cluster; empty members run: %s',
-  async (areBack) => {
-    const members = 'abcdefghi'.split('');
-    const world = after(formed({ members, isCluster: true }));
-    const lost = ['a', 'd'];
-    for (const host of lost) world.loseDisk(host);
-    world.advance(SETTLING_MS);
-    if (areBack) for (const host of lost) world.start(host);
-    world.advance(3 * SETTLING_MS);
-    const { causes } = await statusAt(world, 'g');
-    expect(causes).toHaveLength(1);
-    expect(JSON.stringify(causes)).toContain('Too few masters are left to elect');
-    expect(JSON.stringify(causes)).not.toMatch(/may lack|empty (folder|data directory)|Restart \w+:0/);
-    const [, host] = /^vedette group accept-loss (\w)$/.exec(causes[0].commands[0])!;
-    expect(world.order(host, 'accept-loss')).toBeNull();
-    for (const each of lost) world.start(each);
-    untilReady(world, members);
-  },
-);
+test('two lost masters of three are one cause, and their shards need no command to recover', async () => {
+  const members = 'abcdefghi'.split('');
+  const world = after(formed({ members, isCluster: true }));
+  const lost = ['a', 'd'];
+  for (const host of lost) world.loseDisk(host);
+  world.advance(SETTLING_MS);
+  expect((await statusAt(world, 'g')).causes).toMatchObject([
+    { severity: 'at-risk', title: 'a and d are down', commands: [] },
+  ]);
+  for (const host of lost) world.start(host);
+  world.advance(3 * SETTLING_MS);
+  untilReady(world, members);
+  expect((await statusAt(world, 'g')).causes).toEqual([]);
+});
 
 test('a firewall before the ports for Sentinel clients changes no verdict', async () => {
   const readings = await readingsAt(formed(), 'a');
