@@ -46,7 +46,7 @@ export class SlotImports {
     private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new ForeignKeys(parts);
-    parts.server.memory.abortImports = () => this.noteShortage();
+    parts.server.memory.reclaimFromMoves = () => this.noteShortage() || this.mayBufferMovedKey;
     parts.server.clientCloseListeners.push((client) => {
       const closed = client.isImportingSlots ? this.of(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
@@ -163,6 +163,13 @@ export class SlotImports {
       if (each.shortage !== null) this.refuse(each, each.shortage);
       else if (each.state === 'failover-granted') this.checkGranted(each);
     }
+  }
+
+  /** A key of MIGRATE fills an input buffer before RESTORE can refuse it, which it does only under `vedette serve`. */
+  private get mayBufferMovedKey(): boolean {
+    const { server, context } = this.parts;
+    const isImporting = context.view.importingFrom.size > 0;
+    return isImporting && server.administration !== null && server.memory.fitsWithoutClients;
   }
 
   /** Returns whether an import is running. It ends with the turn, because one of its own commands may be about to run. */

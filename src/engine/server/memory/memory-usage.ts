@@ -39,8 +39,8 @@ export class MemoryUsage implements Gate {
   readonly startupBytes = STARTUP_BYTES;
   peakBytes = STARTUP_BYTES;
   readonly process: ProcessMemory;
-  /** Called instead of an eviction. Returns true if an import of slots is being aborted, which frees its memory. */
-  abortImports: (() => boolean) | null = null;
+  /** Called before an eviction. Returns true if a slot move holds the missing memory, and is about to free it. */
+  reclaimFromMoves: (() => boolean) | null = null;
   private readonly eviction: Eviction;
   private isEvictionScheduled = false;
   /** The value of `takenBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
@@ -155,6 +155,11 @@ export class MemoryUsage implements Gate {
     return usedBytes <= maxmemory || usedBytes - this.notCountedBytes <= maxmemory;
   }
 
+  get fitsWithoutClients(): boolean {
+    const { clients, config } = this.server;
+    return this.read() - this.notCountedBytes - clients.memoryBytes <= memoryLimitBytes(config.values);
+  }
+
   /** The error for a slot move that needs more than `maxmemory`. */
   shortageForMove(addedBytes = 0): string {
     const neededBytes = this.read() - this.notCountedBytes + addedBytes;
@@ -174,7 +179,7 @@ export class MemoryUsage implements Gate {
     const { server } = this;
     if (this.isWithinLimit() || !this.mayEvict()) return true;
     // Keys of slots that this node does not own go first, so that a slot move neither evicts keys nor refuses writes.
-    if (this.abortImports?.() === true || server.slotDeletion.isActive) {
+    if (this.reclaimFromMoves?.() === true || server.slotDeletion.isActive) {
       this.scheduleEviction();
       return true;
     }
