@@ -13,7 +13,10 @@ const MEMBERS = [1, 2, 3];
 const SETTLING_MS = 45_000;
 
 function megabytesOf(pids, field) {
-  const kilobytes = pids.map((pid) => new RegExp(`^${field}: +(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1]);
+  const kilobytes = pids.map(
+    (pid) =>
+      new RegExp(`^${field}: +(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1],
+  );
   return Math.round(kilobytes.reduce((sum, each) => sum + Number(each), 0) / 1024 / MEMBERS.length);
 }
 
@@ -26,7 +29,9 @@ async function percentOf(pids) {
 
 async function measure({ name, members }) {
   const pids = MEMBERS.flatMap((number) => members.pidsOf(number));
-  const [all, own] = await Promise.all([pids, MEMBERS.map((number) => members.pidsOf(number)[0])].map(percentOf));
+  const [all, own] = await Promise.all(
+    [pids, MEMBERS.map((number) => members.pidsOf(number)[0])].map(percentOf),
+  );
   return {
     'one machine of': name,
     processes: pids.length / MEMBERS.length,

@@ -92,7 +92,6 @@ export class MemberView {
     }
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
-    info.field('aof_rewrite_waiting', this.isRewriteWaiting);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
@@ -109,7 +108,7 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. Only the clock's correction causes a notice. */
+  /** INFO does not have these. Only the clock's correction and a waiting rewrite cause a notice. */
   private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
@@ -119,6 +118,7 @@ export class MemberView {
       never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
       leads_by_order: this.replication.group.wasOrdered,
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
+      aof_rewrite_waiting: this.isRewriteWaiting,
       usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
     };
   }
