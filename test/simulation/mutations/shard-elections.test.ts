@@ -72,7 +72,7 @@ testMutations([
     rules: ['one-serving-shard'],
   },
   {
-    name: 'a greater epoch takes a slot and its keys',
+    name: 'a greater epoch takes a slot and its keys from their new owner',
     apply: () =>
       patch(
         SlotOwnership,
@@ -81,7 +81,7 @@ testMutations([
           function (this: SlotOwnership, update) {
             const { view } = this['parts'].context;
             const owner = view.find(update.owner);
-            if (owner !== undefined)
+            if (owner !== undefined && view.slotsInDoubt === null)
               this['dropLost'](applyClaims(view, owner, update.configEpoch, update.slots).lost);
             original.call(this, update);
           },
