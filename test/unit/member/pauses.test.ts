@@ -80,7 +80,7 @@ test.each([
   },
 );
 
-test('a master that only its replicas reach is replaced, although they have missed the news of its failure', () => {
+test('a shard serves although the other shards hold its master to have failed', () => {
   const world = formed({ members: [...'abcdefghi'], isCluster: true });
   expect(call(world, 'a', 'INCR', 'b')).toBe(1);
   for (const host of 'bc') world.kill(host);
@@ -88,5 +88,5 @@ test('a master that only its replicas reach is replaced, although they have miss
   world.advance(3000);
   for (const host of 'bc') world.start(host);
   world.advance(6000);
-  expect([...'bc'].map((host) => call(world, host, 'INCR', 'b')).sort()).toEqual([2, 'MOVED']);
+  expect([...'abc'].map((host) => call(world, host, 'INCR', 'b')).sort()).toEqual([2, 'MOVED', 'MOVED']);
 });
