@@ -24,6 +24,8 @@ export class Shard implements Route, ServerWatcher {
   readonly scripts = new Map<string, 'loaded' | number>();
   readonly info: ShardInfo = new ShardInfo(this);
   server: WatchedServer;
+  /** For messages. */
+  name = 'a shard without slots';
   slotCount = 0;
   /** Counts the changes of the map in which it has lost slots. */
   lossCount = 0;
@@ -88,6 +90,10 @@ export class Shard implements Route, ServerWatcher {
   /** Each member of a cluster has a proxy, and many of those have no clients. */
   get isResting(): boolean {
     return this.isAvailable && this.context.counters.clients === 0;
+  }
+
+  get isDormant(): boolean {
+    return this.isResting && this.context.settings.mayBeDormant === true;
   }
 
   /** The node that a new link must reach. */
@@ -202,7 +208,7 @@ export class Shard implements Route, ServerWatcher {
     const { nodeId } = this.check;
     if (nodeId === null || nodeId === this.masterId || nodeId === this.strangerId) return;
     this.strangerId = nodeId;
-    this.context.log.warning(`The master of shard ${this.number} is not found. ${this.problem}`);
+    this.context.log.warning(`The master of ${this.name} is not found. ${this.problem}`);
   }
 
   private noteChange(usable: WatchedServer | null, nowMs: number): void {
@@ -211,13 +217,13 @@ export class Shard implements Route, ServerWatcher {
     if (usable === null) {
       this.pausedAtMs = nowMs;
       counters.pauses++;
-      return log.notice(`The commands for shard ${this.number} wait for a master. ${this.problem}`);
+      return log.notice(`The commands for ${this.name} wait for a master. ${this.problem}`);
     }
     const pausedMs = Math.round(nowMs - (this.pausedAtMs ?? nowMs));
     this.pausedAtMs = null;
     counters.pausedMs += pausedMs;
     if (lastUsed !== null && !sameAddress(lastUsed.address, usable.address)) counters.failovers++;
     const after = lastUsed === null ? '' : `, after a pause of ${pausedMs} ms`;
-    log.notice(`The master of shard ${this.number} is ${usable.name}${after}`);
+    log.notice(`The master of ${this.name} is ${usable.name}${after}`);
   }
 }
