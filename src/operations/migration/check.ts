@@ -4,6 +4,7 @@ import { printable } from '../monitoring/reading/member-text.js';
 import { readFacts } from './checking/facts.js';
 import { dataBytesOf, findingsOf, keyCountOf, type Finding } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';
+import { reasonToKeepCopy } from './copying/last-copy.js';
 import type { Shards, Side } from './side.js';
 
 export interface SideDescription {
@@ -24,10 +25,13 @@ export interface CheckReport {
 export async function check(context: MigrationContext, sampleSize: number): Promise<CheckReport> {
   const facts = await retrying(context, () => readFacts(context, sampleSize));
   const { shards, keyCount } = facts.target.state;
+  const findings = findingsOf(facts);
+  const text = await retrying(context, () => reasonToKeepCopy(context.source, facts.target.state));
+  if (text !== null) findings.unshift({ severity: 'blocker', code: 'target', text });
   return {
     source: { ...describe(context.source, facts.shards, keyCountOf(facts)), memoryBytes: dataBytesOf(facts) },
     target: describe(context.target, shards, keyCount),
-    findings: findingsOf(facts),
+    findings,
   };
 }
 

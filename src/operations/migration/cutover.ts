@@ -5,6 +5,7 @@
 import { formatAddress } from '../../client/address.js';
 import { memoryProblem } from './checking/capacity.js';
 import { ID_LENGTH, retrying, type MigrationContext } from './context.js';
+import { protectCopy } from './copying/last-copy.js';
 import { reasonForFullCopy, sharesHistory } from './copying/resumption.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
@@ -165,6 +166,11 @@ export class Cutover {
     const state = await TargetState.read(context.target);
     const { phase } = state.first;
     if (phase !== 'complete' && phase !== 'exporting') throw conflict();
+    if (phase === 'exporting')
+      context.onEvent({
+        event: 'warning',
+        text: "Cancelling a rollback. The source's data may be incomplete or empty, so do not read from it.",
+      });
     if (!options.areWritersStopped) {
       const inventory = await context.source.inventory();
       expectRecordedSource(context, state.first, inventory);
@@ -210,6 +216,7 @@ export class Cutover {
     if (this.followerError !== null) throw this.followerError;
     expectCompleteCopy(state);
     if (outcome === 'lagging') refuse('The target does not catch up with the source.');
+    await protectCopy(context.source, state);
     const reason = reasonForFullCopy(state, await context.source.shards());
     if (reason !== null)
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);

@@ -6,9 +6,9 @@ import { delay } from '../../base/platform/delay.js';
 import { formatAddress, sameAddress } from '../../client/address.js';
 import { currentReplica } from '../backup/taking/replica-choice.js';
 import type { ServerState } from '../backup/taking/server-state.js';
-import { counted } from '../monitoring/format.js';
 import { RETRY_PAUSE_MS, retrying, type MigrationContext } from './context.js';
-import { hasBacklogFor, reasonForFullCopy, sharesHistory } from './copying/resumption.js';
+import { protectCopy } from './copying/last-copy.js';
+import { hasBacklogFor, reasonForFullCopy } from './copying/resumption.js';
 import { ShardCopier, type Route } from './copying/shard-copier.js';
 import { SourceFeed } from './copying/source-feed.js';
 import { CopyOutdated } from './copying/stream-router.js';
@@ -23,8 +23,6 @@ const POLL_MS = 500;
 /** A replica that lags for this long is replaced by its master. */
 const REPLICA_LAG_LIMIT_MS = 10_000;
 const LONGEST_PAUSE_MS = 30_000;
-/** A restarted source with a smaller share of the copy's keys has probably lost its data. */
-const LEAST_SHARE_OF_KEYS = 0.9;
 
 export type FollowEnd = 'cutover' | 'stopped';
 
@@ -75,7 +73,7 @@ export class MigrationFollower {
 
   private async attempt(unclaimed: TargetState, signal: AbortSignal): Promise<void> {
     const { source, target } = this.context;
-    await this.protectCopy(unclaimed);
+    await protectCopy(source, unclaimed);
     const state = await this.claim.take(unclaimed);
     // The source is read after the claim, so that no stored position is newer than its offsets.
     const shards = await source.shards();
@@ -104,29 +102,13 @@ export class MigrationFollower {
     }
   }
 
-  /** A new full copy must not destroy the last data of a source that has come back empty, or those of another source. */
-  private async protectCopy(state: TargetState): Promise<void> {
-    const { source } = this.context;
-    const shards = await source.shards();
-    if (state.first.phase !== 'importing' || sharesHistory(state, shards)) return;
-    const startOver = 'To discard the copy, use `vedette migrate abort`.';
-    if (state.first.source !== source.name)
-      refuse(`The target has a copy of another source, ${state.first.source}. ${startOver}`);
-    const keys = await source.keyCount(shards);
-    if (keys >= state.keyCount * LEAST_SHARE_OF_KEYS) return;
-    refuse(
-      `The source has restarted with ${counted(keys, 'key')}, and the copy has ${state.keyCount}. ` +
-        `To go on with the copy, stop the source and use \`vedette migrate cutover --source-lost\`. ${startOver}`,
-    );
-  }
-
   private async beginCopy(state: TargetState, shards: Shards, reason: string): Promise<void> {
     const { context } = this;
     if (!this.mayCopy)
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
     // A loading server has only some of its keys, and refuses this command.
     for (const { address } of shards.masters) await context.source.servers.call(address, ['PING']);
-    await this.protectCopy(state);
+    await protectCopy(context.source, state);
     if (state.first.copy !== undefined)
       context.onEvent({ event: 'notice', text: `Copying everything again, because ${reason}.` });
     await copyAccess(context, state);

@@ -87,11 +87,13 @@ export class Rollback {
         event: 'warning',
         text: `The source lacks the user ${quoteBytes(name)}, and a rollback copies no users.`,
       });
+    if (!hasFence)
+      this.context.onEvent({
+        event: 'warning',
+        text: 'The source has no fence, so any writes that it has accepted since the cutover are lost.',
+      });
     await this.confirm(
-      `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${keyCount} of ${target.name}. Neither accepts writes meanwhile.` +
-        (hasFence
-          ? ''
-          : ' The source has no fence, so any writes that it has accepted since the cutover are lost.'),
+      `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${keyCount} of ${target.name}. Neither accepts writes meanwhile.`,
     );
   }
 

@@ -3,6 +3,7 @@ import { dataCommands } from '../../engine/commands/index.js';
 import { CommandTable } from '../../engine/server/dispatch/command-table.js';
 import { commandUseOf } from './checking/command-use.js';
 import { retrying, type MigrationContext } from './context.js';
+import { protectCopy } from './copying/last-copy.js';
 import { Batch } from './copying/batches.js';
 import { loadCommands } from './copying/shard-copier.js';
 import { refuse } from './errors.js';
@@ -50,10 +51,7 @@ async function copyKeys(context: MigrationContext, claim: ImportClaim, reader: K
   const startMs = platform.clock.monotonicMs();
   const unclaimed = await TargetState.read(target);
   if (claim.isLost(unclaimed)) refuse('Another `vedette migrate` has taken over the target.');
-  if (unclaimed.first.phase === 'importing' && unclaimed.first.source !== source.name)
-    refuse(
-      `The target has a copy of another source, ${unclaimed.first.source}. To discard it, use \`vedette migrate abort\`.`,
-    );
+  await protectCopy(source, unclaimed);
   const state = await claim.take(unclaimed);
   await copyAccess(context, state);
   await claim.beginCopy(state, reader.shards);

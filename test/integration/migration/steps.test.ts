@@ -112,6 +112,22 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     },
   );
 
+  test('keeps the last copy of a source that restarts empty, and can open it', async () => {
+    needs('redis8');
+    const { source, target, step } = await pair(oracleEngine('redis8'));
+    await sendAll(source, 'SET a 1', 'SET b 2 PXAT 9009000000000001');
+    const follower = await step('follow').prints('Following');
+    await step('verify').exits();
+    await source.kill();
+    await source.restart();
+    expect(await follower.exits(1)).toContain('--source-lost');
+    expect(await step('check').exits(2)).toContain('--source-lost');
+    expect(await step('copy', '--writers-stopped').exits(2)).toContain('--source-lost');
+    await source.kill();
+    await step('cutover', '--source-lost').exits();
+    expect(await send(target, 'INCR b')).toBe(3);
+  });
+
   test('finds the sentinels from the master, survives its failover, and fences every server', async () => {
     needs('redis8');
     const engine = oracleEngine('redis8');

@@ -49,7 +49,8 @@ export function differenceOf(
     )
       return 'value';
   }
-  return source?.expiresAt === target?.expiresAt ? null : 'expiry';
+  // Vedette rounds times above 2^53 ms to a double.
+  return Number(source?.expiresAt ?? 0) === Number(target?.expiresAt ?? 0) ? null : 'expiry';
 }
 
 /** Null for a hash whose fields have all expired. */
