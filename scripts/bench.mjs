@@ -19,7 +19,10 @@ function helpOf(name) {
 
 function listing() {
   const width = names.reduce((longest, { length }) => Math.max(longest, length), 0);
-  const summaryOf = (name) => helpOf(name).split(/[.:](?:\s|$)/)[0].replace(/\s+/g, ' ');
+  const summaryOf = (name) =>
+    helpOf(name)
+      .split(/[.:](?:\s|$)/)[0]
+      .replace(/\s+/g, ' ');
   const rows = names.map((name) => `  ${name.padEnd(width)}  ${summaryOf(name)}`);
   return ['Usage: npm run bench -- NAME [OPTIONS | --help]', '', ...rows].join('\n');
 }

@@ -65,7 +65,7 @@ export const PARTS = {
     guards: ['src/member/', 'src/instance/administration/'],
   },
   procedures: {
-    tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
+    tests: within('integration', 'serve-procedures serve-containers serve-slips majority sharding'),
     guards: ['src/apps/vedette/serve/', 'src/apps/vedette/reshard/'],
   },
   upgrades: {

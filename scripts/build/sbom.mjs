@@ -7,7 +7,11 @@ import { copiedPackages } from './licences.mjs';
 export function writeSbom() {
   const own = componentOf(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')));
   // npm may install one version in several directories.
-  const byUrl = new Map(copiedPackages().map(componentOf).map((each) => [each.purl, each]));
+  const byUrl = new Map(
+    copiedPackages()
+      .map(componentOf)
+      .map((each) => [each.purl, each]),
+  );
   const sbom = {
     bomFormat: 'CycloneDX',
     specVersion: '1.5',

@@ -39,12 +39,15 @@ test.runIf(process.platform === 'linux')(
 );
 
 // Windows has named pipes instead.
-test.skipIf(process.platform === 'win32')('a run leaves room for socket paths under the long TMPDIR of macOS', () => {
-  const long = mkdtempSync(join(tmpdir(), 'vedette-'.padEnd(56, 'x')));
-  vi.stubEnv('TMPDIR', long);
-  const run = new RunDirectory();
-  vi.unstubAllEnvs();
-  run.remove();
-  rmSync(long, { recursive: true });
-  expect(join(run.path, '123456', 'vedette-node-network-123456', 'server.sock').length).toBeLessThan(104);
-});
+test.skipIf(process.platform === 'win32')(
+  'a run leaves room for socket paths under the long TMPDIR of macOS',
+  () => {
+    const long = mkdtempSync(join(tmpdir(), 'vedette-'.padEnd(56, 'x')));
+    vi.stubEnv('TMPDIR', long);
+    const run = new RunDirectory();
+    vi.unstubAllEnvs();
+    run.remove();
+    rmSync(long, { recursive: true });
+    expect(join(run.path, '123456', 'vedette-node-network-123456', 'server.sock').length).toBeLessThan(104);
+  },
+);

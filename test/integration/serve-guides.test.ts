@@ -104,7 +104,9 @@ test('the scope of a scrape selects all servers, the own one, or only the proxy'
       .toEqual([`${members.hostOf(2)}:${members.port + 10_000}`]);
   await clientAt(members, 1).del('scraped');
   expect(await scrape('?scope=member')).toMatch(/^vedette_health [^]*^vedette_proxy_has_master 1/m);
-  expect(new Set((await scrape('?scope=proxy')).match(/^[a-z]+_[a-z]+/gm))).toEqual(new Set(['vedette_proxy']));
+  expect(new Set((await scrape('?scope=proxy')).match(/^[a-z]+_[a-z]+/gm))).toEqual(
+    new Set(['vedette_proxy']),
+  );
   expect(await members.statusOf(2, '/metrics?scope=other', { headers })).toBe(400);
 });
 

@@ -57,7 +57,9 @@ test.each([
   notifier.send('READY=1');
   const messages = JSON.parse(await text(manager.stdout)) as [string, number][];
   const [[, sender]] = messages;
-  expect(messages).toEqual(['STATUS=Loading', 'READY=1'].map((line) => [`${line}\nMAINPID=${process.pid}`, sender]));
+  expect(messages).toEqual(
+    ['STATUS=Loading', 'READY=1'].map((line) => [`${line}\nMAINPID=${process.pid}`, sender]),
+  );
   expect(process.kill(sender, 0)).toBe(true);
 });
 

@@ -38,7 +38,8 @@ export function hasListener(
   const loopback = addressFamily(bindHost) === 6 ? '::1' : '127.0.0.1';
   const host = isWildcard(bindHost) ? loopback : bindHost;
   // On Linux a service mesh, or the machine that holds a floating address, may accept the connection.
-  if (port === 0 || (operatingSystem.startsWith('Linux') && !isLoopbackHost(host))) return Promise.resolve(false);
+  if (port === 0 || (operatingSystem.startsWith('Linux') && !isLoopbackHost(host)))
+    return Promise.resolve(false);
   const mayBeAirPlay = operatingSystem.startsWith('Darwin') && AIRPLAY_PORTS.includes(port);
   return new Promise((resolve) => {
     let isFound = false;

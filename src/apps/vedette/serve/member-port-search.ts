@@ -77,7 +77,9 @@ export class MemberPortSearch {
     if (!this.usesFallback) return;
     this.machine
       .logOf('member')
-      .warning(`Switching from port ${CLIENT_PORT} to ${this.preferredNames.join()}, where a member now answers.`);
+      .warning(
+        `Switching from port ${CLIENT_PORT} to ${this.preferredNames.join()}, where a member now answers.`,
+      );
     this.onList(this.access.list);
   }
 
@@ -111,7 +113,10 @@ export class MemberPortSearch {
     try {
       disk.makeDirectorySync(this.directory);
       // Proxies for several groups may share the directory.
-      disk.appendFileSync(join(this.directory, CONFIRMED_FILE), Buffer.from(`${this.preferredNames.join('\n')}\n`));
+      disk.appendFileSync(
+        join(this.directory, CONFIRMED_FILE),
+        Buffer.from(`${this.preferredNames.join('\n')}\n`),
+      );
     } catch (error) {
       this.reportDiskError(error);
     }

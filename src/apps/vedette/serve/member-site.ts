@@ -40,7 +40,8 @@ export async function openMemberSite(
       return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
     const scope = url.pathname === '/metrics' ? url.searchParams.get('scope') : null;
     if (scope === 'proxy') return ownProxyMetrics(service);
-    if (scope === 'member') url.searchParams.set('member', service.report === undefined ? '' : shortName(self));
+    if (scope === 'member')
+      url.searchParams.set('member', service.report === undefined ? '' : shortName(self));
     else if (scope !== null) return respond(400, 'The scope must be member or proxy.\n');
     watching ??= watch(machine, access, service, authorityFile);
     return (await watching).route(url, method);
@@ -108,7 +109,10 @@ async function watch(
   const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
   let { configuredList } = service;
   const monitor = new RequestedMonitor(platform, service, showsKeys, (chronicle) => {
-    const target = targetOfMembers(configuredList ?? access.list, credentials, reports, { program: ['vedette'], options });
+    const target = targetOfMembers(configuredList ?? access.list, credentials, reports, {
+      program: ['vedette'],
+      options,
+    });
     const cli = ['vedette-cli', ...options];
     return new Monitor(
       { ...platform, network },

@@ -36,7 +36,9 @@ export async function startServedProxy(
   const failure = await Promise.race([ended, new Promise<string | null>((resolve) => front.start(resolve))]);
   if (failure !== null) {
     await close();
-    throw typeof failure === 'string' ? new LabError('NOT_STARTED', `The proxy cannot use ${failure}`) : failure;
+    throw typeof failure === 'string'
+      ? new LabError('NOT_STARTED', `The proxy cannot use ${failure}`)
+      : failure;
   }
   return {
     address: { host: HOST, port },

@@ -112,7 +112,10 @@ export class TopologyKeys {
     const pid: Column = { title: 'PID', cell: ({ address }) => String(memberAt(address)?.pid ?? '') };
     const detail = status.mode === 'cluster' ? groupColumn(status) : VERSION;
     const { publicAddresses } = this.demonstration;
-    const shownAddress: Column = { ...ADDRESS, cell: ({ address }) => publicAddresses?.get(address) ?? address };
+    const shownAddress: Column = {
+      ...ADDRESS,
+      cell: ({ address }) => publicAddresses?.get(address) ?? address,
+    };
     const rows = status.members.filter(({ role }) => status.served === undefined || role !== 'sentinel');
     screen.line();
     printMembers(screen, rows, [name, shownAddress, pid, ROLE, STATE, LAG, detail]);

@@ -29,10 +29,13 @@ async function serverThatReplies(reply: string): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test.each(['Darwin', 'Windows_NT'])('on %s a port is free only if nothing accepts connections', async (system) => {
-  expect(await isPortFree(machine(system, await serverThatReplies('')), HOST, 6379)).toBe(false);
-  expect(await isPortFree(machine(system, await freePort()), HOST, 6379)).toBe(true);
-});
+test.each(['Darwin', 'Windows_NT'])(
+  'on %s a port is free only if nothing accepts connections',
+  async (system) => {
+    expect(await isPortFree(machine(system, await serverThatReplies('')), HOST, 6379)).toBe(false);
+    expect(await isPortFree(machine(system, await freePort()), HOST, 6379)).toBe(true);
+  },
+);
 
 test.each([
   ['RTSP/1.0 400 Bad Request\r\n', true],

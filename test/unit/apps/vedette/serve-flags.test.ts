@@ -1,7 +1,12 @@
 /** From the command line of `vedette serve` to the settings of a member. */
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { accessSettings, listAtDefaultPort, listOf, memberSettings } from '../../../../src/apps/vedette/serve/flag-settings.js';
+import {
+  accessSettings,
+  listAtDefaultPort,
+  listOf,
+  memberSettings,
+} from '../../../../src/apps/vedette/serve/flag-settings.js';
 import { addServeCommand, type ServeFlags } from '../../../../src/apps/vedette/serve/serve-command.js';
 import type { Machine, MemberSettings } from '../../../../src/member/model/settings.js';
 import { TestServer } from '../../../support/test-server.js';

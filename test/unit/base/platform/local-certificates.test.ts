@@ -28,7 +28,10 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 function verify(purpose: string, file: string): string {
   const options = ['-x509_strict', '-CAfile', 'ca.crt', '-purpose', purpose, file];
-  const { stdout, stderr } = spawnSync('openssl', ['verify', ...options], { cwd: directory, encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync('openssl', ['verify', ...options], {
+    cwd: directory,
+    encoding: 'utf8',
+  });
   return stdout + stderr;
 }
 
