@@ -106,15 +106,15 @@ function writeSentinelHelp(client: Client): void {
       'Check whether this sentinel could save its vote and promote each replica.',
     ],
     ['CKQUORUM <master-name>', 'Check whether quorum and majority can be reached to fail over a master.'],
-    ['CONFIG SET <param> <value> [<param> <value> ...]', 'Change global sentinel settings.'],
-    ['CONFIG GET <param> [<param> ...]', 'Show global sentinel settings.'],
+    ['CONFIG SET <param> <value> [<param> <value> ...]', 'Change settings of the sentinel as a whole.'],
+    ['CONFIG GET <param> [<param> ...]', 'Show settings of the sentinel as a whole.'],
     ['DEBUG [<param> <value> ...]', 'Show or change periods and limits, in milliseconds.'],
     ['GET-MASTER-ADDR-BY-NAME <master-name>', 'Tell the ip and port of the master with that name.'],
     [
       'FAILOVER <master-name> [COORDINATED | ACCEPT-LOSS]',
       'Fail over now, without asking other sentinels; or with the help of the living master; or in a durable group even if acknowledged writes are lost.',
     ],
-    ['FLUSHCONFIG', 'Rewrite the configuration file with the current state.'],
+    ['FLUSHCONFIG', 'Write the configuration file anew, with the present state.'],
     ['HISTORY', 'Show the steps of the last failovers that this sentinel has seen.'],
     ['INFO-CACHE <master-name> [<master-name> ...]', 'Show the last INFO of masters and their replicas.'],
     [
@@ -138,7 +138,7 @@ function writeSentinelHelp(client: Client): void {
     ['SET <master-name> <option> <value> [<option> <value> ...]', 'Change settings of a master.'],
     [
       'SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]',
-      'Make this sentinel crash at a step of the next failover.',
+      'Make this sentinel die at a moment of the next failover.',
     ],
   ]);
 }
