@@ -137,7 +137,7 @@ test('a server is backed up once and restored, and a follower leads back to the 
   await site.follow('once', { 'vedette backups': `vedette-cli -p ${site.port} FLUSHALL; vedette backups` });
   expect([await site.counter(), await site.client.dbsize()]).toEqual([site.acknowledged, 5001]);
 
-  await startCommand(site.localized(blockOf('follow')), project.environment(), /estorable/);
+  await startCommand(site.localized(blockOf('follow')), project.environment(), /restore is available/);
   await site.write();
   await site.stopWriting();
   const listing = async (): Promise<Listing> =>

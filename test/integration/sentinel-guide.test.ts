@@ -113,6 +113,16 @@ class Group {
   }
 }
 
+/** With these short periods a pause of the machine makes a replica's INFO stale, until the next one arrives. */
+async function requestFailover(sentinel: Member, command: string): Promise<void> {
+  let reply = '';
+  await waitFor(async () => {
+    reply = await send(sentinel, command).then(String, String);
+    return !reply.includes('stale INFO');
+  });
+  expect(reply).toBe('OK');
+}
+
 test('three sentinels with host names, further masters, and handing over', TEST, async () => {
   const group = new Group();
   const first = await group.startServer('vedette', null, 'replica-announce-ip localhost');
@@ -144,14 +154,14 @@ test('three sentinels with host names, further masters, and handing over', TEST,
   for (const step of steps) for (const sentinel of sentinels) expect(await send(sentinel, step)).toBe('OK');
   await waitFor(async () => ['+monitor', '+set', '-monitor'].every((event) => events.includes(event)));
 
-  expect(await send(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'))).toBe('OK');
+  await requestFailover(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'));
   await waitForMaster(sentinels, second);
   expect(await writer.lostWrites()).toEqual([]);
   expect(await send(sentinels[2], 'SENTINEL GET-MASTER-ADDR-BY-NAME mymaster')).toContain('localhost');
 
   await group.waitUntilKnown([first, never]);
   const next = await writeThrough(sentinels);
-  expect(await send(sentinels[1], quote('SENTINEL FAILOVER mymaster'))).toBe('OK');
+  await requestFailover(sentinels[1], quote('SENTINEL FAILOVER mymaster'));
   await waitForMaster(sentinels, first);
   await next.progress();
 });
@@ -199,7 +209,7 @@ test('from stock, and back', TEST, async () => {
   const replaceMaster = async (former: Member, engine: Engine): Promise<Member> => {
     const next = await group.startServer(engine, former, `${quoteOfMove('replica-priority')} 1`);
     await group.waitUntilKnown([next]);
-    expect(await send(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'))).toBe('OK');
+    await requestFailover(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'));
     await waitForMaster(sentinels, next);
     await former.kill();
     for (const sentinel of sentinels) {
