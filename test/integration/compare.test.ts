@@ -192,7 +192,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     });
     child.kill('SIGINT');
     expect(await status).toBe(130);
-    expect(said).toContain('Ended early: 1, 0 of 2 trials.');
+    expect(said.replaceAll('\n', ' ')).toContain('Ended early: 1, 0 of 2 trials.');
     const { columns } = parseResults(readFileSync(file, 'utf8'));
     expect(columns.map(({ trials }) => trials.length)).toEqual([1, 0]);
     // A topology removes its directory after its processes have ended.
