@@ -17,7 +17,13 @@ function reportOf(name: string, server: unknown) {
 async function run(servers: unknown[], others: readonly object[] = [], leader?: string): Promise<string[]> {
   const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()));
   const leads = (name: string) => Promise.resolve(name === leader);
-  const access = { machine: createNodePlatform(), ask, leads, askAll: async () => [await ask(), ...others] };
+  const access = {
+    machine: createNodePlatform(),
+    ask,
+    request: ask,
+    leads,
+    askAll: async () => [await ask(), ...others],
+  };
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };
   await acceptLoss(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName);
