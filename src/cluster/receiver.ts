@@ -206,7 +206,7 @@ export class Receiver {
     }
     if (body.type === 'ping' && link.direction === 'from') membership.updateAddress(node, link, header);
     node.shardElections = header.shardElections;
-    this.parts.shardRole.handleHeader(node);
+    this.parts.shardRole.handleHeader(node, header);
     if (ownership.handleRole(node, header)) {
       ownership.handleClaims(node, header);
       ownership.resolveCollision(node, header);

@@ -7,6 +7,7 @@ import { hasFormed } from '../../failover/durable/quorum.js';
 import { CANDIDATE_MS } from '../../failover/durable/times.js';
 import { laterEpoch } from '../../failover/epoch.js';
 import type { Replication } from '../../replication/replication.js';
+import type { MessageHeader } from '../bus/message.js';
 import { describeNode, peerReference, type FailoverEventPublisher } from '../events.js';
 import type { ManualFailover } from '../manual-failover.js';
 import type { Messenger } from '../messenger.js';
@@ -40,6 +41,8 @@ export class ShardRole {
   /** The {@link groupState} in which this leader has last recorded the rule. A replica that restarts may need that record again. */
   private declaredState = '';
   private announcedTerm = 0;
+  /** Set while this node's master says that it is a replica. The view keeps it as the master until this node leaves it. */
+  private masterOfMasterId: MessageHeader['masterId'] = null;
   /** Publishes the events of this node's promotion, which name its new epoch. */
   private publishPromotion: (() => void) | null = null;
 
@@ -95,10 +98,11 @@ export class ShardRole {
   }
 
   /** A node without a leader also follows one that it hears on the bus. It may be no voter yet, or be paused for a switchover. */
-  handleHeader(sender: KnownNode): void {
+  handleHeader(sender: KnownNode, { masterId }: MessageHeader): void {
     const { context, replication, manualFailover } = this.parts;
     const { myself, electsInShard } = context.view;
     const { group, role } = replication;
+    if (sender === myself.master) this.masterOfMasterId = masterId;
     // Such a master sends no heartbeats, and does not maintain the record.
     if (sender === myself.master && sender.shardElections === 'unsupported')
       this.parts.committedSlots.setRule(false);
@@ -109,7 +113,9 @@ export class ShardRole {
       sender === myself.master
     )
       return;
-    const hasLeader = group.isLeading || role?.link.isUp === true || role?.link.stateName === 'sync';
+    const isLinked = role?.link.isUp === true || role?.link.stateName === 'sync';
+    // A former master keeps serving its replicas, but their acknowledgements count only at the leader.
+    const hasLeader = group.isLeading || (isLinked && sender.id !== this.masterOfMasterId);
     const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
     const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
@@ -119,6 +125,7 @@ export class ShardRole {
     this.parts.shardEpoch.cancel();
     this.publishPromotion = null;
     this.announcedTerm = 0;
+    this.masterOfMasterId = null;
   }
 
   runDue(): void {

@@ -328,7 +328,10 @@ test.each(CURRENT_ORACLES)(
         ? [[() => files('.segment').forEach(damage), /segment is corrupt/]]
         : [
             [() => files('.rdb').forEach((path) => rmSync(path)), /\.rdb is missing/],
-            [() => writeFileSync(join(copy, 'archive.json'), '{}'), /archive\.json is no archive/],
+            [
+              () => writeFileSync(join(copy, 'archive.json'), '{}'),
+              /archive\.json is not a Vedette backup archive/,
+            ],
           ];
     for (const [inflict, message] of faults) {
       cpSync(site.place, copy, { recursive: true });
