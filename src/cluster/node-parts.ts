@@ -128,7 +128,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   let isIdle = false;
   server.cronTasks.push(() => {
     const wasIdle = isIdle;
-    isIdle = server.cronTimer.isResting && context.values['maxmemory-divisor'] > 1;
+    isIdle = server.cronTimer.isResting && context.values['memory-limit-divisor'] > 1;
     if (wasIdle && !isIdle) scheduler.wake();
   });
   const detector = new FailureDetector({

@@ -19,7 +19,7 @@ function clamped(bytes: number): number {
 export function followBacklogSize({ config, platform }: Server, resize: (sizeBytes: number) => void): void {
   let appliedBytes = config.values['repl-backlog-size'];
   config.follow(
-    ['repl-backlog-size', 'repl-backlog-follows-maxmemory', 'maxmemory', 'maxmemory-divisor'],
+    ['repl-backlog-size', 'repl-backlog-follows-maxmemory', 'maxmemory', 'memory-limit-divisor'],
     () => {
       const { values } = config;
       // The operator has chosen a size with CONFIG SET.

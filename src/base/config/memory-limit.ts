@@ -2,6 +2,6 @@
 import type { ConfigValues } from './directives/index.js';
 
 /** 0 for no limit. */
-export function memoryLimitBytes(values: Pick<ConfigValues, 'maxmemory' | 'maxmemory-divisor'>): number {
-  return Math.ceil(values.maxmemory / values['maxmemory-divisor']);
+export function memoryLimitBytes(values: Pick<ConfigValues, 'maxmemory' | 'memory-limit-divisor'>): number {
+  return Math.ceil(values.maxmemory / values['memory-limit-divisor']);
 }

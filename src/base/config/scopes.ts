@@ -45,7 +45,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'cluster-enabled': '--cluster',
   'cluster-shard-elections': '--cluster',
   'cluster-port': '--members',
-  'maxmemory-divisor': '--shards',
+  'memory-limit-divisor': '--shards',
   'cluster-node-timeout': '--down-after',
   'availability-zone': '--zone',
   appendonly: 'appendfsync',

@@ -131,7 +131,7 @@ export class ShardServer implements NodePlacement {
       // The view does not have the controller's report yet.
       return context.onChange();
     }
-    supervisor.server?.ensure('memory', ['CONFIG', 'SET', 'maxmemory-divisor', String(memoryDivisor)]);
+    supervisor.server?.ensure('memory', ['CONFIG', 'SET', 'memory-limit-divisor', String(memoryDivisor)]);
     supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', hasRewriteTurn ? 'allow' : 'defer']);
     supervisor.reconcile(groupView);
     if (supervisor.readiness.isReady) this.failure = undefined;

@@ -36,7 +36,7 @@ test('shards are added and removed under writes, and no memory limit shrinks bef
   const divisors = (): number[] => {
     world.advance(500);
     return layoutAt(world, 'a').shards.map(
-      ({ number }) => world.serverOf('c', number)!.server.config.values['maxmemory-divisor'],
+      ({ number }) => world.serverOf('c', number)!.server.config.values['memory-limit-divisor'],
     );
   };
   whileWriting(world, 'b', () => {

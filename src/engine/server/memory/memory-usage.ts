@@ -54,9 +54,9 @@ export class MemoryUsage implements Gate {
   /** Called when all parts whose memory counts are composed. */
   start(): void {
     const { config } = this.server;
-    config.follow(['maxmemory', 'maxmemory-divisor', 'maxmemory-clients'], () => this.check());
+    config.follow(['maxmemory', 'memory-limit-divisor', 'maxmemory-clients'], () => this.check());
     config.follow(['maxmemory'], ({ maxmemory }) => this.process.checkMaxmemory(maxmemory));
-    config.follow(['maxmemory', 'maxmemory-divisor'], () => {
+    config.follow(['maxmemory', 'memory-limit-divisor'], () => {
       if (!this.isWithinLimit()) this.scheduleEviction();
     });
   }
