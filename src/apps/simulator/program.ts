@@ -8,6 +8,7 @@ import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlan } from './plan/draw-plan.js';
 import { drawServedPlan } from './plan/draw-served-plan.js';
+import { drawShardedPlan } from './plan/draw-sharded-plan.js';
 import { FAMILY_NAMES, withOperator, withServedOperator } from './plan/families/index.js';
 import { RUN_KINDS, type AnyPlan, type Plan, type RunKind } from './plan/plan.js';
 import { outcomeReport } from './report/outcome-report.js';
@@ -15,7 +16,7 @@ import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
 import { run, type RunOptions, type RunOutcome } from './run/run.js';
 
-type Kind = AnyPlan['kind'];
+type Kind = AnyPlan['kind'] | 'shards';
 
 interface Flags {
   readonly seeds?: number;
@@ -46,7 +47,7 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .option('--seeds <count>', `runs of each kind (default: ${DEFAULT_SEEDS})`, readCount)
     .option('--minutes <minutes>', 'run each kind for this time', readMinutes)
     .option('--from <seed>', 'the first seed', readCount, 1)
-    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve']))
+    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve', 'shards']))
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
     .option('--seed <seed>', 'one run with a full report (needs --kind)')
     .addOption(
@@ -134,10 +135,12 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
 
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
-  return (kind, seed) =>
-    kind === 'serve'
+  return (kind, seed) => {
+ if (kind === 'shards') return drawShardedPlan(seed, flags.operator);
+ return kind === 'serve'
       ? withServedOperator(drawServedPlan(seed), flags.operator)
       : withOperator(draw(kind, seed), flags.operator);
+};
 }
 
 function basicDrawingOf({ durable, fastMoves }: Omit<Flags, 'kind'>): (kind: RunKind, seed: string) => Plan {

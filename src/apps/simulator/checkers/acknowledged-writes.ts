@@ -44,8 +44,8 @@ export function checkAcknowledgedWrites(scene: Scene): void {
   });
 }
 
-function excuseOf({ plan, served, mode, losses }: Scene, write: Write): Excuse | null {
-  if (served !== null) return served.losses.excuseOf(write);
+function excuseOf({ plan, machines, mode, losses }: Scene, write: Write): Excuse | null {
+  if (machines !== null) return machines.excuseOf(write);
   if ((plan.durability?.acknowledgements ?? 0) === 0) return 'asynchronous replication';
   if (mode.isPromiseSuspended || mode.unpromised.has(write)) return 'durable mode was off';
   return losses?.isPromiseExceeded === true ? 'more failures than tolerated' : null;

@@ -20,7 +20,7 @@ const FAILED_WRITES = 5;
 
 export function checkAvailability(scene: Scene): void {
   // majority-serves.ts demands more.
-  if (scene.served !== null) return;
+  if (scene.machines !== null) return;
   const limitMs = limitOf(scene.plan);
   /** By hash tag: the time of the last acknowledged write. */
   const servedMs = new Map<string, number>();

@@ -18,7 +18,7 @@ import type { Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 
 export function checkDurableWrites(scene: Scene): void {
-  const { losses, served } = scene;
+  const { losses, machines } = scene;
   // Plain servers lose writes by design. linearizable.ts shows what their clients see of it.
   if ((scene.plan.durability?.acknowledgements ?? 0) === 0) return;
   /** The terms of leading processes that were checked. */
@@ -30,7 +30,7 @@ export function checkDurableWrites(scene: Scene): void {
       (write) =>
         write.acknowledgedMs! < untilMs &&
         !scene.mode.unpromised.has(write) &&
-        (served === null || served.losses.excuseOf(write) === null),
+        (machines === null || machines.excuseOf(write) === null),
     );
     if (missing.length === 0) return;
     const kept =
@@ -57,7 +57,7 @@ export function checkDurableWrites(scene: Scene): void {
   // A server that acknowledges a write is judged whatever it says about its term.
   scene.on('acknowledged', ({ server, key, sentMs }) => {
     const master =
-      served === null ? undefined : scene.dataServers.find(({ member }) => member.name === server);
+      machines === null ? undefined : scene.dataServers.find(({ member }) => member.name === server);
     if (master?.service.server.keyspace.databases[0].exists(key) !== true) return;
     const history = `${processName(master.member)} ${master.service.replication.history.identity.replid}`;
     if (!checked.has(history)) check(master.member, master.service, sentMs);

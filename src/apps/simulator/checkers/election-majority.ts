@@ -1,6 +1,6 @@
 /**
  * No node leads without votes. A sentinel needs a majority of all sentinels and at least the quorum. A cluster replica
- * needs a majority of the masters that have slots, unless its shard elects by itself.
+ * needs a majority of the masters that have slots, unless its shard elects by itself (shard-leaders.ts).
  *
  * The count uses the events of voters and of candidates that received votes, never the winner's own count.
  */

@@ -43,6 +43,7 @@ import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
 import { checkReplyTags } from './reply-tags.js';
 import { checkReturnedData } from './returned-data.js';
 import { checkSeparateElections } from './separate-elections.js';
+import { checkShardLeaders } from './shard-leaders.js';
 import { checkShardData } from './shard-data.js';
 import { checkShortPauses } from './short-pauses.js';
 import { checkSlotOwners } from './slot-owners.js';
@@ -75,6 +76,7 @@ export function installCheckers(scene: Scene): void {
   checkConfigEpochs(scene);
   checkSlotOwners(scene);
   checkOneServingShard(scene);
+  checkShardLeaders(scene);
   checkShardData(scene);
   checkOwnMaster(scene);
   checkHandOver(scene);

@@ -3,7 +3,7 @@ import type { Scene } from '../run/scene.js';
 import { DIRECTORY } from '../serve/served-world.js';
 
 export function checkOneGroup(scene: Scene): void {
-  const world = scene.served?.world;
+  const world = scene.machines?.world;
   if (world === undefined) return;
   const look = (): void => {
     const hostsByGroup = new Map<string, string>();

@@ -6,7 +6,9 @@
  */
 import type { Cluster } from '../../../cluster/cluster.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
+import { hasShardElections, isSharded } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
+import { keepsShardGuarantees } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
 
 interface Service {
@@ -16,21 +18,23 @@ interface Service {
 }
 
 export function checkOneServingShard(scene: Scene): void {
-  if (scene.plan.hasShardElections !== true) return;
+  if (!hasShardElections(scene.plan)) return;
   const shards = new Map<string, Service>();
   scene.on('turn', ({ name }, { cluster, replication }) => {
     const { group, acknowledged, history } = replication;
     if (cluster?.view.electsInShard !== true || !group.isLeading) return;
-    if (scene.losses?.isPromiseExceeded !== false || !scene.mode.hasAlwaysPromised) return;
+    if (!keepsShardGuarantees(scene)) return;
     const term = group.record?.term.number ?? 0;
-    const before = shards.get(groupOf(name)) ?? { term: 0, slots: new SlotSet() };
+    // A new shard may have the number of a removed one.
+ const shard = isSharded(scene.plan) ? String(group.record?.group) : groupOf(name);
+    const before = shards.get(shard) ?? { term: 0, slots: new SlotSet() };
     if (term < before.term) return;
     const served = servedSlots(cluster);
     if (term === before.term && served.equals(before.slots.bitmap)) return;
     const slots = acknowledged.hasReached(history.stream.lastWriteOffset)
       ? served.copy()
       : served.intersection(before.slots);
-    shards.set(groupOf(name), { leader: name, term, slots });
+    shards.set(shard, { leader: name, term, slots });
     for (const other of shards.values()) {
       const shared = other.leader === name ? null : other.slots.intersection(slots).first;
       if (shared !== null)

@@ -5,12 +5,14 @@
  * The two ends of a move are the exception. The target ends its import with an epoch that nobody has voted for, and the
  * source may take the same one just then. Both claim the slot until the source gives it up or the collision is resolved.
  *
- * The epochs of a shard that elects by itself only route clients, so one-serving-shard.ts judges its nodes.
+ * A shard that elects by itself takes all its epochs without votes. So shard-leaders.ts judges two claims from that shard, and
+ * one-serving-shard.ts the slots that have begun to move.
  */
 import type { NodeId } from '../../../failover/identity.js';
 import { SLOT_BITMAP_BYTES, SlotSet, type Slot } from '../../../cluster/view/slots.js';
 import type { Scene } from '../run/scene.js';
 import { electsInShard } from '../run/leadership.js';
+import { groupOf } from '../plan/server-names.js';
 
 interface Claim {
   readonly owner: NodeId;
@@ -27,16 +29,27 @@ export function checkSlotOwners(scene: Scene): void {
   const majority = Math.floor(plan.topology.masters / 2) + 1;
   const imports = new Imports(scene);
   const selfElecting = new Set<NodeId>();
+ const shards = new Map<NodeId, string>();
+ const moved = new Set<number>();
   scene.on('turn', (member, { cluster }) => {
-    if (cluster !== null && electsInShard(scene, member)) selfElecting.add(cluster.view.myself.id);
+    if (cluster === null || plan.hasShardElections !== true) return;
+    shards.set(cluster.view.myself.id, groupOf(member.name));
+    if (electsInShard(scene, member)) selfElecting.add(cluster.view.myself.id);
+    for (const slot of cluster.view.importingFrom.keys()) moved.add(slot);
   });
+  scene.on('fault', (fault) => {
+    if (fault.kind !== 'whole-slot-move') return;
+    for (let slot = fault.slot; slot < fault.slot + fault.count; slot++) moved.add(slot);
+  });
+  const isExempt = (slot: Slot, a: NodeId, b: NodeId): boolean =>
+    (selfElecting.has(a) || selfElecting.has(b)) && (shards.get(a) === shards.get(b) || moved.has(slot));
   const look = (): void => {
     const claims = new Map<string, Claim[]>();
     for (const { name, dataService } of world.members) {
       const view = dataService?.cluster?.view;
       if (view === undefined) continue;
       for (const node of view.nodes) {
-        if (node.slots.size > 0 && !selfElecting.has(node.id))
+        if (node.slots.size > 0)
           addClaim(claims, String(node.configEpoch), node.id, node.slots.bitmap, name);
       }
     }
@@ -46,7 +59,7 @@ export function checkSlotOwners(scene: Scene): void {
         for (const b of seen.slice(index + 1)) {
           if (a.owner === b.owner) continue;
           const slot = [...new SlotSet(a.bitmap).intersection(new SlotSet(b.bitmap))].find(
-            (shared) =>
+            (shared) => !isExempt(shared, a.owner, b.owner) &&
               !imports.explain(shared, epoch, a.owner, b.owner) &&
               !imports.explain(shared, epoch, b.owner, a.owner),
           );

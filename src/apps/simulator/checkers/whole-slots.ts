@@ -11,9 +11,10 @@ import type { DataService } from '../../../instance/launch/data-server.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { electsInShard } from '../run/leadership.js';
+import { isSharded } from '../plan/plan.js';
 
 export function checkWholeSlots(scene: Scene): void {
-  if (scene.plan.kind !== 'cluster') return;
+  if (scene.plan.kind !== 'cluster' && !isSharded(scene.plan)) return;
   const checked = new Set<string>();
   scene.on('turn', (member, service) => {
     const migrations = service.cluster?.actions.slotMigrations;

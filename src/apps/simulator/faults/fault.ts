@@ -27,6 +27,9 @@ export const SNAPSHOTTING = '@snapshotting';
 export const REWINDING = '@rewinding';
 /** Stands for a replica whose link to its master is not up. */
 export const SYNCHRONISING = '@synchronising';
+/** With `--shards` these stand for the machines at the two ends of the latest slot move. */
+export const MOVE_SOURCE = '@move-source';
+export const MOVE_TARGET = '@move-target';
 
 /** A part of the path of the file in which a server keeps the state of its durable group. */
 export const GROUP_FILE = 'durable-group';
@@ -60,6 +63,11 @@ export type Procedure =
   | FiniteLoadName
   | GrayTrial;
 
+export interface LayoutGoal {
+ readonly shardCount: number;
+ readonly machines: readonly string[];
+}
+
 /** Ends a fault. */
 export type Undo = () => void;
 
@@ -73,9 +81,9 @@ export type FaultDetail =
   /** A member of `vedette serve` stops in order, and then its machine boots. */
   | { readonly kind: 'reboot'; readonly target: string }
   /** One process of a member ends as by SIGKILL. The member has to start it again. */
-  | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server' }
+  | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server'; readonly shard?: number }
   /** SIGSTOP for one process of a member. */
-  | { readonly kind: 'part-pause'; readonly target: string; readonly part: 'server' }
+  | { readonly kind: 'part-pause'; readonly target: string; readonly part: 'server'; readonly shard?: number }
   /** A member is killed, and one kind of its files is harmed. An `older` content is that of the fault's begin, and is put back at its end. */
   | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
@@ -181,6 +189,8 @@ export type FaultDetail =
   | ({ readonly kind: 'slot-move' } & SlotMove)
   /** An operator repairs the open slots, as `--cluster fix` does. */
   | { readonly kind: 'slot-fix' }
+  /** An operator reshards or rebalances a group with `--shards`. */
+  | ({ readonly kind: 'layout-change' } & LayoutGoal)
   /** An operator moves whole slots. */
   | ({ readonly kind: 'whole-slot-move' } & WholeSlotMove);
 
@@ -193,6 +203,8 @@ export type Fault = FaultDetail & {
   readonly afterSnapshotMs?: number;
   /** The same until any server begins to go back in its log. */
   readonly afterRewindMs?: number;
+  /** The same until slots of a group with `--shards` begin to move. */
+  readonly afterMoveMs?: number;
   /** If present, `atMs` counts from the start of the first process, so the fault hits a topology that is being built. */
   readonly isFromStart?: true;
 };

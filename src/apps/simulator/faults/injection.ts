@@ -8,7 +8,7 @@ import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
-import { describeFault, FOR_GOOD, losersOf, type Fault, type OutageCause, type Undo } from './fault.js';
+import { describeFault, FOR_GOOD, losersOf, type Fault, type LayoutGoal, type OutageCause, type Undo } from './fault.js';
 import { NewIdentities } from './new-identities.js';
 import { setUpSentinelsAnew } from './new-sentinels.js';
 import { Relocations } from './relocations.js';
@@ -31,6 +31,8 @@ export interface Operators {
   moveWholeSlots(move: WholeSlotMove): void;
   /** Only in a cluster. */
   fixSlots?(): void;
+  /** Only with `--shards`. */
+  changeLayout?(goal: LayoutGoal): void;
   /** Starts a further replica of the present master. */
   addReplica(name: string): void;
   /** Only sentinels monitor further masters. */
@@ -128,9 +130,10 @@ export class Injection {
   }
 
   private aim(fault: Fault): void {
-    const { afterSnapshotMs, afterRewindMs } = fault;
+    const { afterSnapshotMs, afterRewindMs, afterMoveMs } = fault;
     if (this.scene.isHealed) return;
     if (afterRewindMs !== undefined) this.scene.once('rewinding', () => this.postpone(fault, afterRewindMs));
+    else if (afterMoveMs !== undefined) this.scene.once('slots-leaving', () => this.postpone(fault, afterMoveMs));
     else if (afterSnapshotMs === undefined) this.begin(fault);
     else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
   }
@@ -305,6 +308,9 @@ export class Injection {
       case 'whole-slot-move':
         this.operators.moveWholeSlots(fault);
         return nothing;
+      case 'layout-change':
+ this.operators.changeLayout?.(fault);
+ return nothing;
       case 'reboot':
       case 'damage':
       case 'part-kill':

@@ -6,7 +6,7 @@ import {
   ACTIVE_MASTER,
   DECIDERS,
   MASTER,
-  MOST_REPLICAS,
+  MOST_REPLICAS, MOVE_SOURCE, MOVE_TARGET,
   ONE_DECIDER,
   ONE_REPLICA,
   REPLICAS,
@@ -19,6 +19,7 @@ export class TargetNames {
   private readonly random: SeededRandom;
   private snapshotting: string | null = null;
   private rewinding: string | null = null;
+ private move: { readonly source: string; readonly target: string } | null = null;
 
   /** @param master returns the name of the present master; null: there is no master */
   constructor(
@@ -27,6 +28,7 @@ export class TargetNames {
   ) {
     this.random = scene.world.virtualWorld.randomFor('faults');
     scene.on('snapshot', ({ name }) => (this.snapshotting = name));
+    scene.on('slots-leaving', (source, target) => (this.move = { source, target }));
     scene.on('rewinding', ({ name }) => (this.rewinding = name));
   }
 
@@ -45,6 +47,10 @@ export class TargetNames {
         return this.snapshotting ?? this.nameOf(ACTIVE_MASTER);
       case REWINDING:
         return this.rewinding ?? this.nameOf(ACTIVE_MASTER);
+      case MOVE_SOURCE:
+ return this.move?.source ?? this.nameOf(MASTER);
+ case MOVE_TARGET:
+ return this.move?.target ?? this.nameOf(MASTER);
       case SYNCHRONISING:
         return this.synchronising() ?? this.nameOf(ACTIVE_MASTER);
       default:

@@ -22,7 +22,7 @@ const KINDS = COMMON.filter((kind) => kind !== 'command');
 
 type Extra = Map<FaultKind, (random: SeededRandom) => FaultDetail>;
 
-export function drawServedPlan(seed: string): ServedPlan {
+export function drawServedPlan(seed: string, given: Partial<PlannedMembers> = {}): ServedPlan {
   const random = new SeededRandom(`serve/${seed}/plan`);
   const topology: PlannedMembers = {
     shape: oneOf(
@@ -33,6 +33,7 @@ export function drawServedPlan(seed: string): ServedPlan {
     downAfterMs: oneOf(random, [500, 500, 1000]),
     startSpreadMs: oneOf(random, [0, 300]),
     acceptsLoss: random.chance(0.5),
+ ...given,
   };
   const chaosMs = between(random, 1500, 5000);
   const workload = { clients: 3, thinkMs: oneOf(random, [30, 60]), waitShare: 0, mixShare: 0 };

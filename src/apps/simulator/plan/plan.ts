@@ -58,7 +58,9 @@ export interface PlannedCluster {
 
 /** The members of `vedette serve`: `node-1`, `node-2`... The witness comes last, and the first three make a cluster's first shard. */
 export interface PlannedMembers {
-  readonly shape: 'three' | 'five' | 'two' | 'witness' | 'cluster';
+  readonly shape: 'three' | 'four' | 'five' | 'two' | 'witness' | 'cluster';
+  /** `--shards` */
+  readonly shardCount?: number;
   /** Further lines of `--config`. */
   readonly directives?: readonly string[];
   readonly persistence: Extract<Persistence, `aof-${string}`>;
@@ -188,6 +190,14 @@ export type ServedPlan = Conditions & {
 /** A plan of single programs. */
 export type Plan = SentinelPlan | ReplicationPlan | ClusterPlan;
 export type AnyPlan = Plan | ServedPlan;
+
+export function isSharded(plan: AnyPlan): boolean {
+  return plan.kind === 'serve' && plan.topology.shardCount !== undefined;
+}
+
+export function hasShardElections(plan: AnyPlan): boolean {
+  return plan.hasShardElections === true || isSharded(plan);
+}
 
 /** The configuration lines of a data server for persistence, and for the speed of snapshots. */
 export function persistenceLines({ topology, keySaveDelayMicroseconds }: Plan): string[] {

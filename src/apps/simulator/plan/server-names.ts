@@ -5,16 +5,16 @@ export const FIRST_GROUP = '1';
 /** The process of the proxy. */
 export const PROXY = 'proxy';
 
-/** In a cluster `m2` and `r2-1` belong to one shard; other servers all belong to one group. */
+/** In a cluster `m2`, `r2-1` and `node-1/shard-2` belong to the second shard; other servers all belong to one group. */
 export function groupOf(name: string): string {
-  return /^[mr](\d+)/.exec(name)?.[1] ?? FIRST_GROUP;
+  return /(?:^[mr]|\/shard-)(\d+)/.exec(name)?.[1] ?? FIRST_GROUP;
 }
 
 export function isInFirstGroup(name: string): boolean {
   return groupOf(name) === FIRST_GROUP;
 }
 
-const MACHINE_COUNTS = { three: 3, five: 5, two: 2, witness: 3, cluster: 9 } as const;
+const MACHINE_COUNTS = { three: 3, four: 4, five: 5, two: 2, witness: 3, cluster: 9 } as const;
 export const SHARD_SIZE = 3;
 
 export function machineName(number: number): string {

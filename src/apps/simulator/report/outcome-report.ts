@@ -1,6 +1,6 @@
 /** The report of one run as text: plan, faults, timeline and violations. */
 import { describeFault } from '../faults/fault.js';
-import type { AnyPlan } from '../plan/plan.js';
+import { isSharded, type AnyPlan } from '../plan/plan.js';
 import type { RunOutcome } from '../run/run.js';
 import { timelineLine } from './timeline.js';
 
@@ -13,7 +13,7 @@ export function outcomeReport({
   timeline,
 }: RunOutcome): string {
   const lines = [
-    `${plan.kind} seed ${plan.seed}: ${violations.length === 0 ? 'no violation' : `violations: ${violations.length}`}`,
+    `${isSharded(plan) ? 'shards' : plan.kind} seed ${plan.seed}: ${violations.length === 0 ? 'no violation' : `violations: ${violations.length}`}`,
     describePlan(plan),
     'Faults:',
     ...plan.faults.map(

@@ -2,6 +2,7 @@
 import type { GroupMember } from '../../../failover/durable/group-record.js';
 import { compareTerms } from '../../../failover/durable/term.js';
 import type { DataService } from '../../../instance/launch/data-server.js';
+import { hasShardElections } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { acknowledgementsAt, serversIn } from './groups.js';
@@ -61,7 +62,12 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
 
 /** Whether the plan lets the node's shard elect by itself, and the shard has begun to. */
 export function electsInShard({ plan }: Scene, { dataService }: SimulatedMember): boolean {
-  return plan.hasShardElections === true && dataService?.cluster?.view.electsInShard === true;
+  return hasShardElections(plan) && dataService?.cluster?.view.electsInShard === true;
+}
+
+/** False once a shard has been plain, or has lost more data than it tolerates. Plans with `--shards` never get there. */
+export function keepsShardGuarantees({ losses, mode }: Scene): boolean {
+  return losses?.isPromiseExceeded !== true && mode.hasAlwaysPromised;
 }
 
 function isPlain({ dataService }: SimulatedMember): boolean {

@@ -6,9 +6,11 @@ import type { LogLevel } from '../../../base/log/logger.js';
 import { installCheckers } from '../checkers/index.js';
 import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
-import type { AnyPlan } from '../plan/plan.js';
+import { isSharded, type AnyPlan } from '../plan/plan.js';
 import { countCoverage, type Coverage } from '../report/coverage.js';
 import { recordTimeline, type TimelineEntry } from '../report/timeline.js';
+import { MemberTopology } from '../serve/member-topology.js';
+import { ShardedTopology } from '../serve/shards/sharded-topology.js';
 import { ServedTopology } from '../serve/served-topology.js';
 import type { RunClient } from '../workload/client.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -57,7 +59,7 @@ export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
   if (onLogLine !== undefined) {
     virtualWorld.onLogLine = (process, line) => onLogLine(virtualWorld.nowMs, process.name, line);
   }
-  const scene = new Scene(topology.world, plan, topology instanceof ServedTopology ? topology.served : null);
+  const scene = new Scene(topology.world, plan, topology instanceof MemberTopology ? topology.served : null);
   const trace = new TraceHash(virtualWorld);
   const coverage = countCoverage(scene);
   const timeline = recordTimeline(scene);
@@ -92,7 +94,7 @@ function createTopology(plan: AnyPlan, logLevel: LogLevel): SimulatedTopology {
     case 'cluster':
       return new SimulatedClusterTopology(plan, logLevel);
     case 'serve':
-      return new ServedTopology(plan, logLevel);
+      return isSharded(plan) ? new ShardedTopology(plan, logLevel) : new ServedTopology(plan, logLevel);
   }
 }
 
@@ -158,7 +160,7 @@ class RunSequence implements RunSteps {
         const problem = checks.flatMap((findProblem) => findProblem() ?? []).join('; ');
         scene.violate(
           'liveness',
-          `${Math.round(passedMs / 1000)} s after everything was healed: ${problem}${scene.served?.describe() ?? ''}`,
+          `${Math.round(passedMs / 1000)} s after everything was healed: ${problem}${scene.machines?.describe() ?? ''}`,
         );
         return false;
       }

@@ -12,8 +12,10 @@ import type { DataService } from '../../../instance/launch/data-server.js';
 import { BeforeRepliesRank } from '../../../engine/server/before-replies.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';
-import type { AnyPlan } from '../plan/plan.js';
+import { isSharded, type AnyPlan } from '../plan/plan.js';
 import { ServedGroup } from '../serve/served-group.js';
+import type { ServedMachines } from '../serve/served-machines.js';
+import { ShardedGroup } from '../serve/shards/sharded-group.js';
 import type { ServedWorld } from '../serve/served-world.js';
 import type { SentChange } from '../workload/administering-client.js';
 import type { BlockedRead } from '../workload/blocked-reader.js';
@@ -89,6 +91,8 @@ export interface SceneEvents {
   'key-probed': (key: ProbedKey, value: string | null, server: string) => void;
   /** An operator has completed this stage of a slot move. */
   'slot-move': (stage: SlotMoveStage) => void;
+  /** With `--shards`: a server on one machine has begun to move whole slots to a server on the other. */
+  'slots-leaving': (source: string, target: string) => void;
   /** A node has taken whole slots from another one. */
   'slots-taken': (member: SimulatedMember, slots: SlotSet) => void;
   /** All sentinels have been replaced, so their epochs begin at 0. */
@@ -125,6 +129,8 @@ export class Scene extends EventEmitter<SceneEvents> {
   /** Null in plans of plain Redis, and under `vedette serve`. */
   readonly losses: DataLosses | null;
   /** Only under `vedette serve`. */
+  readonly machines: ServedMachines | null;
+  /** The same object, except with `--shards`. */
   readonly served: ServedGroup | null;
   readonly mode: DurableMode;
   /** The write that was acknowledged last; null before the first one. */
@@ -173,7 +179,8 @@ export class Scene extends EventEmitter<SceneEvents> {
     world.onStartFailure = (member, problem) => this.startFailed(member, problem);
     this.histories = new Histories(this);
     const isServed = plan.kind === 'serve' && servedWorld !== null;
-    this.served = isServed ? new ServedGroup(this, servedWorld, plan.topology) : null;
+    this.served = isServed && !isSharded(plan) ? new ServedGroup(this, servedWorld, plan.topology) : null;
+ this.machines = isServed ? (this.served ?? new ShardedGroup(this, servedWorld, plan.topology)) : null;
     this.losses = plan.durability === undefined || isServed ? null : new DataLosses(this, plan.durability);
     this.mode = new DurableMode(this);
     this.on('acknowledged', (write) => (this.latestWrite = write));

@@ -52,6 +52,7 @@ export class MemberRoster {
       members,
       witnesses,
       isCluster,
+      shardCount: topology.shardCount,
       ...(isCluster
         ? { zone: `zone-${index % SHARD_SIZE}`, shardLabel: `shard-${Math.floor(index / SHARD_SIZE)}` }
         : {}),

@@ -4,32 +4,21 @@
  */
 import type { PlannedMembers } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, witnessesOf } from '../plan/server-names.js';
+import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
 import type { LocalClient } from '../workload/local-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { ExcusedLosses } from './excused-losses.js';
 import { mustServe, mustServeApart } from './majority-table.js';
+import { KEEPING_UP_MS, ServedMachines } from './served-machines.js';
 import type { ServedWorld } from './served-world.js';
 import { WatchedMachine } from './watched-machine.js';
 
-/** `everysec` promises that older writes are on the disk. */
-const UNSYNCED_MS = 2000;
-/** A copy that has kept up for this time counts again. */
-const KEEPING_UP_MS = 2000;
 /** With a longer time between two writes the group has not served all along. */
 const LONGEST_GAP_MS = 1500;
 
-export class ServedGroup {
+export class ServedGroup extends ServedMachines {
   readonly losses: ExcusedLosses;
-  /** Called at each {@link look}. */
-  readonly onLook: (() => void)[] = [];
-  /** A group that must serve acknowledges a write within this time. */
-  readonly outageLimitMs: number;
-  /** The last time at which a fault began or ended, or a member started or ended. */
-  changedMs = 0;
-  /** While links are slow, clients may give up before a working group answers. */
-  slowLinks = 0;
-  nameOutages = 0;
   /** The clients that write. */
   writers: readonly string[] = [];
   localClients: readonly LocalClient[] = [];
@@ -42,14 +31,10 @@ export class ServedGroup {
   /** The first and the last write since which the group has served without a change. */
   private service: { readonly sinceMs: number; last: Write } | null = null;
 
-  constructor(
-    private readonly scene: Scene,
-    readonly world: ServedWorld,
-    private readonly plan: PlannedMembers,
-  ) {
+  constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
+ super(scene, world, plan);
     this.losses = new ExcusedLosses(scene);
     this.awayMs = 2 * plan.downAfterMs + 1000;
-    this.outageLimitMs = 4 * plan.downAfterMs + 6000;
     const group = groupMachinesOf(plan);
     this.watch(group, machinesOf(plan).slice(group.length), witnessesOf(plan));
     scene.on('acknowledged', (write) => this.noteService(write));
@@ -79,9 +64,9 @@ export class ServedGroup {
     return this.group;
   }
 
-  machineOf(name: string): WatchedMachine | undefined {
-    return [...this.group, ...this.bystanders].find((each) => each.name === name);
-  }
+  excuseOf(write: Write): Excuse | null {
+ return this.losses.excuseOf(write);
+}
 
   /** Begins anew with members that are all in order. */
   watch(group: readonly string[], bystanders: readonly string[], witnesses: readonly string[]): void {
@@ -92,20 +77,11 @@ export class ServedGroup {
     this.noteChange();
   }
 
-  /** Called before any change of the facts. */
-  noteChange(): void {
-    this.follow();
-    this.changedMs = this.scene.nowMs;
-    this.service = null;
-  }
+  override noteChange(): void {
+ super.noteChange();
+ this.service = null;
+}
 
-  /** Called often, so that the facts follow the time. */
-  look(): void {
-    this.follow();
-    if (this.scene.isBuilt) for (const listener of this.onLook) listener();
-  }
-
-  /** Called before the machine loses power. */
   notePowerLoss(machine: WatchedMachine): void {
     if (!machine.hasServer) this.scene.emit('files-lost', machine.name, 'unsynced');
     if (machine.isWitness || machine.hasStoppedInOrder || this.plan.persistence === 'aof-always') return;
@@ -113,16 +89,10 @@ export class ServedGroup {
     machine.doubt();
   }
 
-  /** Called after the machine has lost its disk. */
   noteDiskLoss(machine: WatchedMachine): void {
     this.scene.emit('files-lost', machine.name, 'all');
     if (!machine.isWitness) this.losses.noteDiskLoss(machine, this.group);
     machine.empty();
-  }
-
-  /** A machine has a new address. */
-  noteMove(): void {
-    for (const machine of [...this.group, ...this.bystanders]) machine.knowsAddresses = false;
   }
 
   /** The operator goes on with the members that this one reaches, and gives up the others. */
@@ -164,7 +134,6 @@ export class ServedGroup {
     );
   }
 
-  /** The facts and the members' own words, for the text of a violation. */
   describe(): string {
     const lines = [...this.world.machines].map(([name, { member, failure }]) => {
       const { state, isLeftOut, surelyCounts } = this.machineOf(name) ?? {};
@@ -191,18 +160,11 @@ export class ServedGroup {
     });
   }
 
-  private areLinked(a: string, b: string): boolean {
-    return a === b || (this.reaches(a, b) && this.reaches(b, a));
-  }
+  protected override get allMachines(): readonly WatchedMachine[] {
+ return [...this.group, ...this.bystanders];
+}
 
-  private reaches(from: string, to: string): boolean {
-    const { virtualWorld } = this.world;
-    const partyOf = (name: string) => ({ host: virtualWorld.host(name), processName: null });
-    return !virtualWorld.network.links.isBlocked(partyOf(from), partyOf(to));
-  }
-
-  /** Draws the conclusions from the present state, which has lasted since the last call. */
-  private follow(): void {
+  protected follow(): void {
     const { nowMs } = this.scene;
     if (nowMs === this.followedMs) return;
     this.followedMs = nowMs;
@@ -216,9 +178,7 @@ export class ServedGroup {
       if (hasWitness && this.isMaster(machine) && !copies.every(isHeardBy)) machine.mayBeReplaced = true;
       if (others.some((other) => machine.mayBeReplaced || !isHeardBy(other))) machine.surelyCounts = false;
       if (!this.isAway(machine)) machine.isLeftOut = false;
-      machine.syncingSinceMs = works ? (machine.syncingSinceMs ?? nowMs) : null;
-      if (nowMs - (machine.syncingSinceMs ?? nowMs) >= UNSYNCED_MS)
-        machine.syncedUntilMs = nowMs - UNSYNCED_MS;
+      machine.followSyncs(works);
     }
   }
 

@@ -4,8 +4,8 @@ import type { Fault, Undo } from '../faults/fault.js';
 import { Injection, type Operators } from '../faults/injection.js';
 import type { Scene } from '../run/scene.js';
 import { DAMAGED_FILES, damageFiles, readFiles, writeFiles, type DamagedFile, type Harm } from './damage.js';
-import type { ServedGroup } from './served-group.js';
-import type { ServedWorld } from './served-world.js';
+import type { ServedMachines } from './served-machines.js';
+import { processName, type ServedWorld } from './served-world.js';
 import type { WatchedMachine } from './watched-machine.js';
 
 const LOOK_MS = 50;
@@ -31,7 +31,7 @@ export class ServedInjection extends Injection {
   constructor(
     scene: Scene,
     operators: Operators,
-    private readonly group: ServedGroup,
+    private readonly group: ServedMachines,
   ) {
     super(scene, operators);
     this.world = group.world;
@@ -90,12 +90,12 @@ export class ServedInjection extends Injection {
         return this.onMachine(fault.target, (machine) => this.damage(machine, fault.file, fault.harm));
       case 'part-kill':
         return this.onRunning(fault.target, ({ name }) => {
-          world.killPart(name, fault.part);
+          world.killPart(name, fault.part, fault.shard);
           return nothing;
         });
       case 'part-pause':
         return this.onRunning(fault.target, (machine) => {
-          const process = world.virtualWorld.process(`${machine.name}/${fault.part}`);
+          const process = world.virtualWorld.process(processName(machine.name, fault.part, fault.shard));
           if (process?.isAlive !== true || process.isPaused) return null;
           process.pause();
           return whileCounted(machine, 'standstills', () => process.resume());

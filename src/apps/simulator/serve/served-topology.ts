@@ -1,90 +1,42 @@
 /** Builds the members of `vedette serve` of a plan, and demands that they serve while faults stay for good. */
-import type { LogLevel } from '../../../base/log/logger.js';
-import { maxOf } from '../../../base/platform/arrays.js';
 import { CLIENT_PORT } from '../../../member/model/member-list.js';
 import type { Procedure } from '../faults/fault.js';
-import type { Injection } from '../faults/injection.js';
-import { between } from '../plan/draw.js';
-import { worldOptionsOf } from '../plan/knobs.js';
-import type { ServedPlan } from '../plan/plan.js';
-import { groupMachinesOf, machinesOf, PROXY, SHARD_SIZE } from '../plan/server-names.js';
+import { groupMachinesOf, machinesOf, SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
-import type { RunSteps, SimulatedTopology } from '../run/topology.js';
-import { AdministeringClient } from '../workload/administering-client.js';
+import type { RunSteps } from '../run/topology.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient } from '../workload/cluster-client.js';
 import { LocalClient } from '../workload/local-client.js';
 import { MemberClient } from '../workload/member-client.js';
-import { ProxyClients } from '../workload/proxy-clients.js';
-import type { SimulatedWorld } from '../world/simulated-world.js';
-import { MemberRoster } from './member-roster.js';
 import { perform } from './procedures/perform.js';
 import { Steps } from './procedures/steps.js';
 import type { ServedGroup } from './served-group.js';
-import { ServedInjection } from './served-injection.js';
-import { ServedWorld } from './served-world.js';
+import { MemberTopology } from './member-topology.js';
 
 /** Hash tags whose slots belong to the first of three shards. */
 const FIRST_SHARD_TAGS = ['{b}', '{f}'];
-const FORMATION_LIMIT_MS = 20_000;
 /** A group that may wait is watched for so many timeouts and a second, in which it must not serve with a loss. */
 const WAITING_TIMEOUTS = 3;
 const ORDER_INTERVAL_MS = 5000;
 
-export class ServedTopology implements SimulatedTopology {
-  readonly served: ServedWorld;
-  readonly world: SimulatedWorld;
-  readonly recoveryLimitMs = 45_000;
-  private readonly roster: MemberRoster;
-  private scene: Scene | null = null;
-  private injection: Injection | null = null;
-  private proxyClients: ProxyClients | null = null;
+export class ServedTopology extends MemberTopology {
   private orderedMs = -Infinity;
 
-  constructor(
-    private readonly plan: ServedPlan,
-    logLevel: LogLevel,
-  ) {
-    const { splitsChunks } = plan;
-    this.served = new ServedWorld(worldOptionsOf(plan), logLevel);
-    this.world = this.served.parts;
-    this.world.virtualWorld.network.splitChunks = splitsChunks;
-    this.roster = new MemberRoster(this.served, plan);
-  }
-
-  createInjection(scene: Scene): Injection {
-    this.scene = scene;
-    this.injection = new ServedInjection(scene, this, this.group);
-    return this.injection;
-  }
-
   build(scene: Scene): void {
-    const { served, roster } = this;
-    const { topology, faults } = this.plan;
-    const { virtualWorld } = served;
-    const random = virtualWorld.randomFor('formation');
-    for (const host of roster.hosts)
-      virtualWorld.scheduleAt(between(random, 0, topology.startSpreadMs), null, () => roster.start(host));
-    const early = faults.filter(({ isFromStart }) => isFromStart);
-    served.advance(
-      maxOf(
-        early.map(({ atMs, forMs }) => atMs + forMs),
-        topology.startSpreadMs,
-      ),
-    );
-    const isOver = (): boolean => scene.violations.length > 0 || this.findProblem() === null;
+    const { roster } = this;
+ const { topology, faults } = this.plan;
+ this.startMembers();
     // A founder that has lost its disk before anybody had copied it leaves a group without data, which waits for an operator.
-    if (!served.holdsWithin(isOver, FORMATION_LIMIT_MS) && early.some(({ kind }) => kind === 'replacement'))
+    if (!this.formsInTime(scene) && faults.some(({ kind, isFromStart }) => isFromStart && kind === 'replacement'))
       this.acceptLoss(scene);
-    if (!served.holdsWithin(isOver, FORMATION_LIMIT_MS))
-      scene.violate('liveness', `the group does not form: ${this.findProblem()}${this.group.describe()}`);
+    this.expectFormation(scene);
     const group = groupMachinesOf(topology);
     this.group.watch(group, machinesOf(topology).slice(group.length), roster.witnesses);
   }
 
   clients(scene: Scene): RunClient[] {
     const { roster } = this;
-    const names = Array.from({ length: this.plan.workload.clients }, (_, index) => `client-${index + 1}`);
+    const names = this.clientNames;
     // The first of several clients only reads.
     this.group.writers = names.slice(names.length > 1 ? 1 : 0);
     const direct = names.map((name): RunClient => {
@@ -92,25 +44,8 @@ export class ServedTopology implements SimulatedTopology {
       if (roster.isCluster) return new ClusterClient(scene, process, roster.members, FIRST_SHARD_TAGS);
       return new MemberClient(scene, process, () => roster.members);
     });
-    const { proxyClients, changeEveryMs, hasLocalClients } = this.plan;
-    if (hasLocalClients === true) this.startLocalClients(scene);
-    if (changeEveryMs !== undefined) {
-      const process = this.world.virtualWorld.createProcess('administrator');
-      direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
-    }
-    if (proxyClients === undefined) return direct;
-    const front = this.served.startFront(PROXY, roster.optionsOf(PROXY), {
-      proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes },
-    });
-    if (!this.served.holdsWithin(() => front.isReady, FORMATION_LIMIT_MS))
-      scene.violate('liveness', 'the further proxy is not ready');
-    this.proxyClients = new ProxyClients(
-      scene,
-      { address: { host: this.world.address(PROXY), port: CLIENT_PORT } },
-      proxyClients,
-      roster.isCluster ? FIRST_SHARD_TAGS : undefined,
-    );
-    return [...direct, ...this.proxyClients.pipelining];
+    if (this.plan.hasLocalClients === true) this.startLocalClients(scene);
+    return [...direct, ...this.furtherClients(scene, roster.isCluster ? FIRST_SHARD_TAGS : undefined)];
   }
 
   endure(scene: Scene, steps: RunSteps): boolean {
@@ -146,16 +81,14 @@ export class ServedTopology implements SimulatedTopology {
     if (this.group.findMajority() === null && this.group.mayAcceptLoss()) this.acceptLoss(scene);
   }
 
-  findProblem(): string | null {
-    const { served, roster } = this;
-    const unready = roster.hosts.find((host) => !served.isReady(host));
-    if (unready !== undefined) return `${unready} is not ready`;
+  protected findServerProblem(): string | null {
+ const { roster } = this;
     const size = roster.isCluster ? SHARD_SIZE : roster.members.length;
     for (let first = 0; first < roster.members.length; first += size) {
       const problem = this.findReplicationProblem(roster.members.slice(first, first + size));
       if (problem !== null) return problem;
     }
-    return this.proxyClients?.findProblem() ?? null;
+    return null;
   }
 
   /** The server that has acknowledged the latest write; before that any master of the clients' keys. */
@@ -168,31 +101,7 @@ export class ServedTopology implements SimulatedTopology {
     return (active ?? masters.at(0) ?? group.machines[0]).name;
   }
 
-  manualFailover(): void {
-    throw new Error('members choose their master themselves');
-  }
-
-  promote(): void {
-    throw new Error('members choose their master themselves');
-  }
-
-  moveReplica(): void {
-    throw new Error('members choose their master themselves');
-  }
-
-  addReplica(): void {
-    throw new Error('members join by their list');
-  }
-
-  moveSlot(): void {
-    throw new Error('the slots of members stay');
-  }
-
-  moveWholeSlots(): void {
-    throw new Error('the slots of members stay');
-  }
-
-  private get group(): ServedGroup {
+  protected get group(): ServedGroup {
     const group = this.scene?.served ?? null;
     if (group === null) throw new Error('the run has not begun');
     return group;
@@ -206,19 +115,6 @@ export class ServedTopology implements SimulatedTopology {
     group.onLook.push(() => {
       if (!scene.isHealed) for (const client of group.localClients) client.write();
     });
-  }
-
-  private findReplicationProblem(hosts: readonly string[]): string | null {
-    const servers = hosts.flatMap((host) => this.served.serverOf(host)?.replication ?? []);
-    if (servers.length < hosts.length) return `not all of ${hosts.join()} have a server`;
-    const masters = servers.filter(({ role }) => role === null);
-    if (masters.length !== 1) return `${masters.length} of ${hosts.join()} are masters`;
-    const { identity, offset } = masters[0].history;
-    const behind = servers.findIndex(
-      ({ role, history }) =>
-        role?.link.isUp === false || history.identity.replid !== identity.replid || history.offset !== offset,
-    );
-    return behind < 0 ? null : `${hosts[behind]} does not have the whole stream of its master`;
   }
 
   /** Runs the command that a member's note names, if there is one. */

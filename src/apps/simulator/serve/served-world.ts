@@ -78,6 +78,13 @@ export interface ServedMachine {
   failure: ServeError | null;
 }
 
+interface OrderRequest {
+  readonly order: Order;
+  readonly subject?: string;
+  readonly password?: string;
+  readonly timeoutMs: number;
+}
+
 export class ServedWorld {
   readonly virtualWorld: VirtualWorld;
   /** The servers and sentinels. A server has the name of its machine. */
@@ -237,24 +244,30 @@ export class ServedWorld {
   /** Gives an operator's order. Returns the refusal, or null. */
   order(host: string, order: Order, subject?: string, password?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
+    let outcome: string | null | undefined;
+    this.sendOrder(process, host, { order, subject, password, timeoutMs: ORDER_MS }, (refusal) => (outcome = refusal));
+    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
+    process.exit(0);
+    return outcome ?? null;
+  }
+
+  /** As {@link order}, without letting time pass. */
+  sendOrder(process: VirtualProcess, host: string, { order, subject, password, timeoutMs }: OrderRequest, done: (refusal: string | null) => void): void {
     const { hash } = process;
     const { options, passwords } = this.machine(host);
     const connection = new ClientConnection(process, {
       address: addressOf(parseMemberName(options.self ?? host), 'peers'),
     });
     const passwordTokens = [passwordToken(hash, passwordHash(hash, password ?? passwords[0]))];
-    let outcome: string | null | undefined;
     askMember(
       connection,
       { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject },
-      ORDER_MS,
+      timeoutMs,
       (answer) => {
-        outcome = isError(answer) ? answer.message : null;
+        connection.close();
+        done(isError(answer) ? answer.message : null);
       },
     );
-    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
-    process.exit(0);
-    return outcome ?? null;
   }
 
   advance(ms: number): void {
@@ -416,7 +429,7 @@ export class ServedWorld {
   }
 }
 
-function processName(host: string, kind: PartKind, shard?: number): string {
+export function processName(host: string, kind: PartKind, shard?: number): string {
   return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
 }
 

@@ -3,6 +3,9 @@ import type { Write } from '../workload/write-ledger.js';
 import type { MemberFacts } from './majority-table.js';
 import type { ServedWorld } from './served-world.js';
 
+/** `everysec` promises that older writes are on the disk. */
+const UNSYNCED_MS = 2000;
+
 export class WatchedMachine implements MemberFacts {
   state: MemberFacts['state'] = 'whole';
   isLeftOut = false;
@@ -58,6 +61,13 @@ export class WatchedMachine implements MemberFacts {
   remember(writes: readonly Write[]): void {
     this.lastWrites = new Set(writes.filter((write) => this.has(write)));
     for (const write of this.lastWrites) this.formerWrites.add(write);
+  }
+
+  /** @param works whether its servers have run with a working disk since the last call */
+  followSyncs(works: boolean): void {
+    const { nowMs } = this.world;
+    this.syncingSinceMs = works ? (this.syncingSinceMs ?? nowMs) : null;
+    if (nowMs - (this.syncingSinceMs ?? nowMs) >= UNSYNCED_MS) this.syncedUntilMs = nowMs - UNSYNCED_MS;
   }
 
   doubt(): void {

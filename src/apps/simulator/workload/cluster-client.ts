@@ -26,6 +26,7 @@ export class ClusterClient extends WorkloadClient {
     process: VirtualProcess,
     private readonly nodes: readonly string[],
     tags = TAGS,
+ private readonly seedPort = NODE_PORT,
   ) {
     super(scene, process, {
       drawTag: () => tags[process.random.integer(tags.length)],
@@ -72,9 +73,11 @@ export class ClusterClient extends WorkloadClient {
 
   private destination(address: string): Destination {
     const connection = this.connectionTo(address);
-    const host = parseAddress(address)?.host ?? '';
+    const { world } = this.scene;
+    const { host, port } = parseAddress(address)!;
+    const machine = this.nodes.includes(host) ? host : world.nameOf(host);
     return {
-      server: this.scene.world.nameOf(host),
+      server: world.members.find((each) => each.host.name === machine && each.port === port)?.name ?? machine,
       ask: (args, callback) => connection.ask(args, callback),
     };
   }
@@ -92,7 +95,7 @@ export class ClusterClient extends WorkloadClient {
 
   private anyNode(): string {
     const name = this.nodes[this.process.random.integer(this.nodes.length)];
-    return formatAddress({ host: this.scene.world.address(name), port: NODE_PORT });
+    return formatAddress({ host: this.scene.world.address(name), port: this.seedPort });
   }
 }
 

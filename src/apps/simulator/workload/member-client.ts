@@ -15,8 +15,10 @@ export class MemberClient extends WorkloadClient {
     scene: Scene,
     process: VirtualProcess,
     private readonly hosts: () => readonly string[],
+ tags?: readonly string[],
   ) {
     super(scene, process, {
+      drawTag: tags && (() => oneOf(process.random, tags)),
       destinationOf: () => this.destination(),
       ask: (destination, args, callback) =>
         destination.ask(args, (error, reply) =>

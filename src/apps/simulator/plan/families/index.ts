@@ -11,13 +11,14 @@ import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
 import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
+import { layoutChanges } from './layout-changes.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { rewinds } from './rewinds.js';
-import { SERVED_FAMILIES } from './served.js';
+import { MACHINE_FAMILIES, SERVED_FAMILIES } from './served.js';
 import { modeChanges, settings } from './settings.js';
 import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
@@ -58,8 +59,10 @@ export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
   integrityChecks,
 ];
 
+const SHARDED_FAMILIES: readonly Family<ServedPlan>[] = [...MACHINE_FAMILIES, layoutChanges, integrityChecks];
+
 export const FAMILY_NAMES: readonly string[] = [
-  ...new Set([...FAMILIES, ...MEMBER_FAMILIES].map(({ name }) => name)),
+  ...new Set([...FAMILIES, ...MEMBER_FAMILIES, ...SHARDED_FAMILIES].map(({ name }) => name)),
 ];
 
 /** @param chosen the names of the families to add; `random` stands for those that the plan's seed chooses */
@@ -70,6 +73,11 @@ export function withOperator(plan: Plan, chosen: readonly string[] = ['random'])
 /** As {@link withOperator}, for members of `vedette serve`. */
 export function withServedOperator(plan: ServedPlan, chosen: readonly string[] = ['random']): ServedPlan {
   return withFamilies(plan, MEMBER_FAMILIES, chosen);
+}
+
+/** As {@link withOperator}, for members with `--shards`. */
+export function withShardedOperator(plan: ServedPlan, chosen: readonly string[] = ['random']): ServedPlan {
+  return withFamilies(plan, SHARDED_FAMILIES, chosen);
 }
 
 function withFamilies<Kind extends AnyPlan>(

@@ -303,3 +303,6 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   pauses,
   knobs,
 ];
+
+/** Those that also apply with `--shards`. */
+export const MACHINE_FAMILIES: readonly Family<ServedPlan>[] = [defaultTimes, sequences, lastingFaults, nameOutages, outages, formations, proxy, administration, knobs];
