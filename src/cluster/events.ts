@@ -135,7 +135,7 @@ function render(event: FailoverOccurrence): Rendering {
     case 'found-dead':
       return loggedAndPublished(
         'notice',
-        `Node ${event.master.name} refuses connections, and its replicas have lost it. Suspecting it at once.`,
+        `Node ${event.master.name} refuses connections, and its replicas have lost it. Suspecting it immediately.`,
         `+down-when-refused ${nameAndAddress(event.master)}`,
       );
     case 'chain-stopped':

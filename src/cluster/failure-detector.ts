@@ -176,7 +176,7 @@ export class FailureDetector {
     const record = this.recordOf(node);
     record.reportedSinceMs = Math.min(record.reportedSinceMs, nowMs);
     if (nowMs - record.reportedSinceMs <= 2 * this.timeoutMs + this.pingIntervalMs) return;
-    log.notice(`Marking node ${node.id} as failing, because most masters do not reach it.`);
+    log.notice(`Marking node ${node.id} as failing, because a majority of the masters cannot reach it.`);
     this.adoptFailure(reporter, node);
   }
 

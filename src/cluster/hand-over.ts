@@ -78,7 +78,7 @@ export class HandOver implements HandOverWay {
   begin(done: (problem: string | null) => void): void {
     const { context, scheduler, server } = this.parts;
     if (!context.view.myself.isMaster) done(null);
-    else if (this.attempt !== null) done('a hand-over is in progress');
+    else if (this.attempt !== null) done('a switchover is in progress');
     else {
       this.attempt = {
         done,

@@ -87,7 +87,7 @@ export class LeftOverSlots {
 
   private take(slots: SlotSet): void {
     const { view, store, log } = this.context;
-    log.notice(`Taking slots ${formatRanges(slots)}, which the former master of this shard had too.`);
+    log.notice(`Claiming slots ${formatRanges(slots)}, which the former master of this shard also owned.`);
     for (const slot of slots) view.importingFrom.delete(slot);
     view.setOwnerOfAll(slots, view.myself);
     store.saveBinding();

@@ -56,7 +56,7 @@ export class RecalledSlots {
       count++;
     }
     if (count === 0) return false;
-    log.notice(`Taking back ${count} slots that this node had before its restart.`);
+    log.notice(`Reclaiming ${count} slots that this node owned before its restart.`);
     store.saveBinding();
     this.messenger.broadcastPong();
     return true;

@@ -98,8 +98,8 @@ export class Standstill {
     // Only a replica can have taken over.
     if (!view.myself.isMaster || !view.isServing || view.myself.replicas.size === 0) return;
     log.warning(
-      'This node stood still for longer than the node timeout. It serves again when the other nodes have had the time ' +
-        'to say whether a replica has replaced it.',
+      'This node stalled for longer than the node timeout. It resumes serving once the other nodes ' +
+'have had time to report whether a replica has replaced it.',
     );
     for (const client of this.server.clients.all()) {
       if (client.kind !== 'normal' || client.reply.pendingBytes === 0) continue;

@@ -44,7 +44,7 @@ export class CutOff {
     } else {
       const others = isInMinority ? 'most members' : 'the master';
       this.log.warning(
-        `This member is cut off from ${others}. It ends the connections of its clients, and refuses new ones.`,
+        `This member is cut off from ${others}. It is closing its client connections and refusing new ones.`,
       );
       proxy.refuseClients();
     }

@@ -89,7 +89,7 @@ export class Forming {
           return [
             {
               kind: 'information',
-              text: `The other members get the data from ${formation.follower} after its take-over.`,
+              text: `The other members will synchronize from ${formation.follower} after its take-over.`,
             },
           ];
         this.moveIn ??= this.owner.createMoveIn(source);
@@ -130,7 +130,7 @@ export class Forming {
 export function checkFolder(folder: Folder, { list, directory, source }: MemberSettings): void {
   const { group } = folder.state;
   const refuse = (problem: string): never => {
-    throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
+    throw new ServeError('BAD_FOLDER', `the directory ${directory} ${problem}`);
   };
   const sharded = shardedLayoutOf(group);
   if (sharded !== null && !isSharded(list))
@@ -144,12 +144,12 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
       `has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`,
     );
   if (group !== null && (group.layout !== null) !== list.isCluster)
-    refuse(list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster');
+    refuse(list.isCluster ? 'belongs to a group that is not a cluster' : 'belongs to a cluster; give --cluster');
   if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
-    refuse('has data. A cluster is formed from empty folders, and no group from the folder of a node.');
+    refuse("has data. A new cluster needs empty directories, and a cluster node's directory cannot start a group.");
   const hasFollowed = folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
   if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
     refuse(
-      `has a copy of a server that may have later writes. Give --replicate-from until the take-over. If that server is lost, remove ${folder.configPath('server')}.`,
+      `holds a replica of a server that may have later writes. Give --replicate-from until the cutover. If that server is lost, remove ${folder.configPath('server')}.`,
     );
 }

@@ -41,7 +41,7 @@ const SUBSCRIBED_MEMBERS = 2;
 const REFUSED_NOTE: Note = {
   kind: 'problem',
   text: 'The members refuse the password of this proxy.',
-  detail: 'Give it the present one, or it stops working after the next rotation of their secret.',
+  detail: 'Give it the current one, or it stops working after the next rotation of their secret.',
 };
 
 /** @param refusal why a member has turned this proxy away, if none has accepted it */
@@ -314,7 +314,7 @@ export class Front {
       return proxy?.replicaPort === undefined
         ? null
         : 'its group is sharded, and a replica port does not work with shards';
-    return list.isCluster ? 'it belongs to no cluster, but this proxy has the option cluster' : null;
+    return list.isCluster ? 'it is not part of a cluster, but this proxy is in cluster mode' : null;
   }
 
   private noteOn(name: MemberName, contact: Contact): Note | null {

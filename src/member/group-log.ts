@@ -37,7 +37,7 @@ export class GroupLog {
     this.fellows.set(name, fellow);
     if (contact.kind === 'answered') {
       if (fellow.logged !== 'nothing')
-        this.log.notice(`${name} is ${fellow.last === 'unheard' ? 'there' : 'back'}.`);
+        this.log.notice(`${name} is ${fellow.last === 'unheard' ? 'up' : 'back'}.`);
       const last = contact.report.phase === 'stopping' ? 'stopping' : 'running';
       return void this.fellows.set(name, { last, silentSinceMs: null, logged: 'nothing' });
     }
@@ -50,7 +50,7 @@ export class GroupLog {
       const step =
         contact.kind === 'absent'
           ? 'Start it again, or check its machine and the network.'
-          : 'Its log tells more.';
+          : 'See its log for details.';
       this.log.warning(`${name} is missing: ${contact.reason}. ${step}`);
       fellow.logged = 'warning';
     } else if (fellow.logged === 'nothing') {

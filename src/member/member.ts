@@ -393,8 +393,8 @@ export class Member {
       if (error instanceof ServeError) return this.stop(error);
       // The parts that run do not need the file, and the next reconciliation reads it again.
       if (!isSystemError(error)) throw error;
-      const text = `${this.settings.self} cannot use its folder: ${error.message}. It goes on by itself when that is repaired.`;
-      this.folderTrouble = { title: 'A member cannot use its folder', text, command: null };
+      const text = `${this.settings.self} cannot use its data directory: ${error.message}. It resumes automatically once that is fixed.`;
+      this.folderTrouble = { title: 'A member cannot use its data directory', text, command: null };
       this.tell([]);
     }
     this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
@@ -415,7 +415,7 @@ export class Member {
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
   private resume(): void {
-    this.log.notice(`${this.folder.statePath} is sound again.`);
+    this.log.notice(`${this.folder.statePath} is valid again.`);
     this.admitter.close();
     this.admitter = this.createAdmitter();
     checkFolder(this.folder, this.settings);
@@ -489,7 +489,7 @@ export class Member {
   }
 
   private strangerError(): ServeError {
-    const text = `the folder ${this.settings.directory} belongs to another group than the other members. With an empty folder this member joins theirs.`;
+    const text = `the directory ${this.settings.directory} belongs to a different group than the other members. Empty it to join their group.`;
     return new ServeError('BAD_FOLDER', text);
   }
 

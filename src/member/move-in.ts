@@ -56,16 +56,16 @@ export class MoveIn {
     if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')
       return waiting(
         `Waiting for a link to ${name}.`,
-        `If that lasts, the log of ${context.settings.self} says why.`,
+        `If this persists, see the log of ${context.settings.self}.`,
       );
     if (!this.isCurrent) return { kind: 'information', text: `Copying the data of ${name}.` };
     if (!this.hasChecked) this.check(context.onChange, context.onChange);
     if (this.obstacle !== null)
-      return { kind: 'problem', text: `The group cannot take over from ${name}.`, detail: this.obstacle };
+      return { kind: 'problem', text: `Cannot cut over from ${name}.`, detail: this.obstacle };
     return {
       kind: 'information',
       text: `Following ${name}.`,
-      detail: 'To end that and form the group:',
+      detail: 'To cut over and form the group:',
       command: `vedette group take-over ${context.settings.self}`,
     };
   }
@@ -111,7 +111,7 @@ export class MoveIn {
       connection.close();
       const subjects = assignments.map(([subject]) => subject).join(', ');
       onRemarks(
-        [...(subjects === '' ? [] : [`The group gets from the source: ${subjects}.`]), ...remarks].map(
+        [...(subjects === '' ? [] : [`Users and settings to copy from the source: ${subjects}.`]), ...remarks].map(
           (text) => textFromBytes(text),
         ),
       );
@@ -171,7 +171,7 @@ export class MoveIn {
           : problems[index],
       );
       const left = assignments.flatMap(([subject], index) =>
-        reasons[index] === null ? [] : [`The ${subject} of the source stays behind: ${reasons[index]}.`],
+        reasons[index] === null ? [] : [`The source's ${subject} is not copied: ${reasons[index]}.`],
       );
       then({
         assignments: assignments.filter((_, index) => reasons[index] === null),

@@ -72,5 +72,5 @@ function keyOf(note: Note): string {
 function lineOf(note: Note): string {
   const { loss, text } = note;
   if (loss === undefined || loss.silent.length === 0) return wordsOf(note);
-  return `${text} ${reasonIn(note)} Start the silent members, or check the network. If they are lost for ever, \`vedette status\` tells the next step.`;
+  return `${text} ${reasonIn(note)} Start the unreachable members, or check the network. If they are permanently lost, \`vedette status\` shows the next step.`;
 }

@@ -46,7 +46,7 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
     const { changes, files } = context.ledger;
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
-  context.log.notice(`The operator orders ${order}.`);
+  context.log.notice(`Received the admin command ${order}.`);
   if (order === 'change-layout' || order === 'finish-layout')
     return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)

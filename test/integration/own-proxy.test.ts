@@ -81,7 +81,7 @@ test(
       '--socket',
     ];
     expect((await members.run(...second, socket)).output).toContain('is in use by another process');
-    expect((await members.run(...second, path('ca'))).output).toContain('exists, and is no socket');
+    expect((await members.run(...second, path('ca'))).output).toContain('exists, and is not a socket');
     for (const each of [early, client, reader]) each.disconnect();
     expect([await members.stop(2), existsSync(socket)]).toEqual([0, false]);
   },

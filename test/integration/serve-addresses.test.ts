@@ -37,7 +37,7 @@ test(
     expect(await outputOf(`status --json -h ${members.hostOf(1)} -p ${members.port} -a secret`)).toContain(
       `"master":"${master}"`,
     );
-    expect(await outputOf('group changes', listed)).toContain('those of the files');
+    expect(await outputOf('group changes', listed)).toContain('No user or setting differs');
     expect(await outputOf('discover --timeout 30s', listed)).toBe(`${master}\n`);
 
     const config = join(members.directory, 'limit.conf');

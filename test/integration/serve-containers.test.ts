@@ -75,7 +75,7 @@ test('a second signal ends the wait, and so does its limit', LIMIT, async () => 
   const members = await formed(THREE, (number) => (number === 2 ? [...CALM, '--stop-wait', '1s'] : WAITING));
   await members.stop(1);
   expect(await members.stop(2)).toBe(0);
-  expect(members.members.get(2)!.log).toContain('The time of --stop-wait is over.');
+  expect(members.members.get(2)!.log).toContain('The --stop-wait timeout has expired.');
 
   for (const number of [1, 2]) members.start(number, THREE, ...WAITING);
   await members.untilReady(...THREE);

@@ -50,7 +50,7 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     await whileCounting(clientAt(members, first.number), async () => process.kill(first.pid, 'SIGKILL'));
     await expect
       .poll(() => members.members.get(first.number)!.log, PATIENTLY)
-      .toContain('The server has ended: SIGKILL');
+      .toContain('The server exited: SIGKILL');
     await members.untilReady(...THREE);
 
     const { number } = await masterOf(members, 1);

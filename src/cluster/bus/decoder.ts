@@ -169,7 +169,7 @@ function readBody(bytes: Buffer, type: MessageType, unknownExtensions: number[])
     }
     case 'fail': {
       const failed = readId(bytes, HEADER_BYTES);
-      return failed === null ? 'a FAIL about no valid id' : { type, failed };
+      return failed === null ? 'a FAIL with an invalid node id' : { type, failed };
     }
     case 'publish':
     case 'publishshard': {
@@ -185,7 +185,7 @@ function readBody(bytes: Buffer, type: MessageType, unknownExtensions: number[])
       const configEpoch = readEpoch(bytes, HEADER_BYTES);
       if (configEpoch === null) return `an UPDATE with an epoch beyond ${LAST_EPOCH}`;
       const owner = readId(bytes, HEADER_BYTES + 8);
-      if (owner === null) return 'an UPDATE about no valid id';
+      if (owner === null) return 'an UPDATE with an invalid node id';
       return {
         type,
         configEpoch,

@@ -102,7 +102,7 @@ export class OpenSlots {
       for (const peer of new Set(peers.values())) {
         const successor = shardMasterOf(view, peer);
         if (successor === peer || successor === view.myself || !successor.isMaster) continue;
-        log.notice(`Node ${successor.id} takes the place of ${peer.id} in the open slots.`);
+        log.notice(`Node ${successor.id} replaces ${peer.id} in the open slots.`);
         for (const [slot, other] of peers) {
           if (other !== peer) continue;
           peers.set(slot, successor);

@@ -73,7 +73,7 @@ type Role =
 const STALLED: GroupAction = {
   do: 'log',
   level: 'warning',
-  text: 'The write of the durable-group-file does not end. Until it does, this server takes no part in a failover or in a change of members.',
+  text: 'The write of the durable-group-file is stuck. Until it completes, this server cannot take part in failovers or membership changes.',
 };
 
 const STEPS_DOWN: GroupAction = {
@@ -544,7 +544,7 @@ export class GroupMachine implements Core {
   #notePersisted({ nowMs, actions }: Step, error: string | null): void {
     const { saves } = this.member;
     if (error !== null && !saves.isFailing) {
-      const text = `${error}. Until it can, this server takes no part in a failover or in a change of members.`;
+      const text = `${error}. Until that succeeds, this server cannot take part in failovers or membership changes.`;
       actions.push({ do: 'log', level: 'warning', text });
     } else if (error === null && saves.isFailing) {
       actions.push({ do: 'log', level: 'notice', text: 'The state of the durable group is saved again.' });

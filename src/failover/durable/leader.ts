@@ -40,8 +40,8 @@ const ISOLATED: GroupAction = {
   do: 'log',
   level: 'warning',
   text:
-    'This master cannot reach enough members of its durable group, and serves no data until they are back. If they are lost ' +
-    'for ever, force its promotion with ACCEPT-LOSS.',
+    'This master cannot reach enough members of its durable group, and serves no data until they are ' +
+'back. If they are permanently lost, force its promotion with ACCEPT-LOSS.',
 };
 const IN_CONTACT: GroupAction = {
   do: 'log',

@@ -93,7 +93,7 @@ export class GroupValues {
   endClientsIfOff(name: string, requester: Client | null): void {
     const user = this.server.acl.find(name);
     if (user?.enabled === false)
-      this.server.acl.disconnectClientsOf(new Set([user]), requester, 'its user was switched off');
+      this.server.acl.disconnectClientsOf(new Set([user]), requester, 'its user was disabled');
   }
 
   private apply(subject: Subject, changed: Words | null): void {
@@ -118,7 +118,7 @@ export class GroupValues {
       ...acl.defaultUser.rules().filter(isPasswordRule),
     ]);
     if (problem !== null)
-      log.warning(`This server cannot take the group's rights of the user default: ${problem}`);
+      log.warning(`This server cannot apply the group's permissions for the user default: ${problem}`);
   }
 
   private setUser(name: string, rules: Words): void {
@@ -133,7 +133,7 @@ export class GroupValues {
   private setDirective(name: string, value: string): void {
     const { config, log } = this.server;
     config.set([[name, value]], PERMISSIONS, (error) => {
-      if (error !== null) log.warning(`This server cannot take the group's value of ${name}: ${error}`);
+      if (error !== null) log.warning(`This server cannot apply the group's value of ${name}: ${error}`);
     });
   }
 }

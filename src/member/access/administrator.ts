@@ -130,7 +130,7 @@ export class Administrator implements ChangeCoordinator {
     if (!groupView.hasMajority) return done('most members do not answer, so nothing was changed');
     if ((this.context.ledger.changes.get(subject)?.words ?? null) === null)
       return done(`the group has no change of the ${subject}`);
-    this.context.log.notice(`Taking back the change of the ${subject}.`);
+    this.context.log.notice(`Reverting the change to the ${subject}.`);
     this.context.ledger.record([{ subject, words: null, overrides: [] }]);
     this.commit(done);
   }

@@ -99,7 +99,7 @@ export class ConfigFiles {
           linesAbout(subject).length === 0,
       );
     for (const { subject } of lost)
-      this.log.notice(`No file of --config has the ${subject} any more, so it is deleted.`);
+      this.log.notice(`Deleting the ${subject}, because no member's --config defines it any more.`);
     this.ledger.record(lost.map(({ subject }) => ({ subject, words: [], overrides: [] })));
   }
 

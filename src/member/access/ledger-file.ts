@@ -95,7 +95,7 @@ export class LedgerFile {
     if (isOnlyCopy)
       throw new ServeError(
         'BAD_FOLDER',
-        `${path} ${problem}. Without that file the users and settings are those of --config again. Restore or remove it.`,
+        `${path} ${problem}. Without that file the users and settings revert to --config. Restore or remove it.`,
       );
     this.log.warning(`${path} ${problem}. This member gets the users and settings from the others.`);
     return null;

@@ -47,7 +47,7 @@ export class SecretController {
     const { keyring } = this.folder;
     if (!groupView.hasMajority) return done('most members do not answer');
     if (keyring.step !== 'settled') return done('the secret is changing already; try again');
-    this.log.notice('Changing the secret of the members.');
+    this.log.notice("Rotating the members' secret.");
     this.save(renewed(keyring, membersIn(groupView), this.platform.random.hex(64)), () => done(null));
   }
 
@@ -65,7 +65,7 @@ export class SecretController {
     if (!isDue) return;
     this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
       if (left.length > 0)
-        this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);
+        this.log.notice(`Rotating the members' secret, because ${left.join(' and ')} left.`);
     });
   }
 
@@ -86,7 +86,7 @@ export class SecretController {
   private save(keyring: Keyring, then: () => void): void {
     const isLast = keyring.step === 'settled' && this.folder.keyring.step !== 'settled';
     this.folder.save({ secret: keyring.secret, keyring }, () => {
-      if (isLast) this.log.notice('The members have a new secret, and refuse the former one.');
+      if (isLast) this.log.notice("Rotated the members' secret. The previous one is no longer accepted.");
       then();
     });
   }

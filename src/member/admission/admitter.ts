@@ -117,7 +117,7 @@ export class Admitter {
         ? [
             {
               kind: 'information',
-              text: `The folder of ${groupView.own.name} is a copy of that of ${original}, which runs again.`,
+              text: `The data directory of ${groupView.own.name} was copied from ${original}, which is running again.`,
               detail: 'They are separate groups, and share no writes.',
             },
           ]
@@ -190,7 +190,7 @@ export class Admitter {
     };
     folder.save(change, () => {
       log.notice(
-        `The folder was that of ${facts.savedName}. From now on this group is separate from the original one.`,
+        `The data directory belonged to ${facts.savedName}. This group is now separate from the original one.`,
       );
       this.objection = null;
       this.formerPlaces = [];

@@ -170,7 +170,7 @@ export class ServerProcess {
     // A server refuses to stop while it writes its first log, as after the load of a snapshot.
     const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
     const limit = timers.after(STOP_LIMIT_MS, () => {
-      this.context.log.warning(`The server has not ended in ${STOP_LIMIT_MS} ms, and is killed.`);
+      this.context.log.warning(`The server did not exit within ${STOP_LIMIT_MS} ms. Killing it.`);
       state.process.kill('SIGKILL');
     });
     this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };
@@ -281,7 +281,7 @@ export class ServerProcess {
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
     else if (isWorking)
       this.complain(
-        'The server replays slow writes or runs a slow command, and answers afterwards.',
+        'The server is replaying slow writes or running a slow command, and will answer afterwards.',
         'notice',
       );
     else if (!isStarting)
@@ -290,7 +290,7 @@ export class ServerProcess {
         error instanceof ReplyError ? 'warning' : 'notice',
       );
     if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
-    this.context.log.warning('The server hangs, and is killed.');
+    this.context.log.warning('The server is unresponsive. Killing it.');
     this.state.process.kill('SIGKILL');
   }
 
@@ -329,9 +329,9 @@ export class ServerProcess {
     const notBeforeMs = hasCrashed ? nowMs + CRASH_BACKOFF_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
-    if (hasCrashed) this.context.log.warning(`The server has ended: ${how}.`);
+    if (hasCrashed) this.context.log.warning(`The server exited: ${how}.`);
     if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
-      const text = `the server has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;
+      const text = `the server exited ${MOST_EXITS} times within a minute. See its log lines for the reason.`;
       this.context.onFailure(new ServeError('PART_FAILED', text));
     }
     for (const callback of stopCallbacks) callback();

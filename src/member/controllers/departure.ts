@@ -28,7 +28,7 @@ export class Departure {
     if (successors === null || folder.pending !== null) return false;
     const step = decideDeparture(groupView, successors);
     if (step === 'hand-over') {
-      this.log.notice('Handing over, because the others do not list this member.');
+      this.log.notice('Starting a switchover, because the others do not list this member.');
       server?.stop(() => undefined);
     }
     if (step !== 'leave') return false;

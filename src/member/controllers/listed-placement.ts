@@ -77,7 +77,7 @@ export class ListedPlacement implements NodePlacement {
   }
 
   private takeShardBack(server: ServerProcess): void {
-    this.context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
+    this.context.log.notice('Failing back to this member, so that the masters are spread evenly over the zones.');
     server.order(['CLUSTER', 'FAILOVER']);
   }
 
@@ -108,6 +108,6 @@ function unevenSpreadNote(name: MemberName): Note {
   return {
     kind: 'information',
     text: 'The masters are spread unevenly.',
-    detail: `${name} is about to take its shard back.`,
+    detail: `A failback to ${name} is about to start.`,
   };
 }

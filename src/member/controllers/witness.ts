@@ -107,7 +107,7 @@ export class Witness {
     this.file.write(next, (error) => {
       this.pace.noteWrite(clock.monotonicMs() - beganMs);
       if (error !== null && !this.hasWarned)
-        this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
+        this.context.log.warning(`${error}. Until that succeeds, this witness does not vote.`);
       this.hasWarned = error !== null;
       if (error !== null) return finish('-MISCONF This witness cannot write its file');
       this.state = next;
@@ -137,7 +137,7 @@ export class Witness {
       context.log.warning('The file of this witness is a copy, and may be old. It joins as a new voter.');
       return null;
     } catch (error) {
-      const problem = error instanceof GroupFileError ? 'it is damaged' : systemErrorText(error);
+      const problem = error instanceof GroupFileError ? 'it is corrupt' : systemErrorText(error);
       context.log.warning(`The file of this witness cannot be used: ${problem}. It joins as a new voter.`);
       return null;
     }

@@ -86,8 +86,8 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   // The original keeps its place while it is listed, also if it is stopped. Only another folder under its name shows a move.
   if (names.includes(savedName) && !listed.some(({ name, id }) => name === savedName && id !== own.id)) {
     const note = waiting(
-      `The folder of ${own.name} is that of ${savedName}, which is still on its list.`,
-      `If it is a copy, stop ${own.name}, empty its folder, and start it again. If it was moved, start ${savedName} with another folder, or take it off the list.`,
+      `The data directory of ${own.name} belongs to ${savedName}, which is still in the member list.`,
+      `If it is a copy, stop ${own.name}, empty its data directory, and start it again. If it was moved, start ${savedName} with another directory, or remove it from the list.`,
     );
     return { kind: 'wait', note };
   }
@@ -98,7 +98,7 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   } else if (hasNewListAgreed(own, listed)) return { kind: 'separate' };
   return {
     kind: 'wait',
-    note: waiting(`The folder was that of ${savedName}.`, 'Waiting for the other members.'),
+    note: waiting(`The data directory belonged to ${savedName}.`, 'Waiting for the other members.'),
   };
 }
 
@@ -159,15 +159,15 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
     (countListing(twin) - countListing(own) || originality(twin) || (twin.name < own.name ? 1 : -1)) > 0;
   const original = savedName === own.name ? twins.find(isPreferred) : (listedTwin ?? twins.at(0));
   if (original !== undefined && (original === listedTwin || workingListed(facts).length > 0)) {
-    const cause = `The folder of ${own.name} is a copy of that of ${original.name}.`;
+    const cause = `The data directory of ${own.name} was copied from ${original.name}.`;
     return {
       kind: 'twin',
       title: COPY,
-      text: `${cause} Stop this member, empty its folder, and start it again.`,
+      text: `${cause} Stop this member, empty its data directory, and start it again.`,
       command: null,
     };
   }
-  if (original !== undefined) return copyOf(own, `that of ${original.name}, which runs`);
+  if (original !== undefined) return copyOf(own, `${original.name}, which is running`);
   const [place] = [...ownPlaces].flatMap(([name, contact]) =>
     name !== own.name &&
     'found' in contact &&
@@ -176,13 +176,13 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
       ? [name]
       : [],
   );
-  return place === undefined ? null : copyOf(own, `that of the member which still runs at ${place}`);
+  return place === undefined ? null : copyOf(own, `the member that is still running at ${place}`);
 }
 
-const COPY = 'A member has a copied folder';
+const COPY = 'A member has a copied data directory';
 
 function copyOf(own: Report, original: string): Objection {
-  const text = `The folder of ${own.name} is a copy of ${original}. It serves no client, because their writes would reach the original group. To make the copies a separate group:`;
+  const text = `The data directory of ${own.name} was copied from ${original}. It serves no clients, because their writes would reach the original group. To make the copies a separate group:`;
   return { kind: 'copy', title: COPY, text, command: `vedette group separate ${own.name}` };
 }
 
@@ -192,7 +192,7 @@ function takenName(facts: AdmissionFacts): Objection | null {
   const runs = fellowsIn(facts).flatMap((other) => reachedRun(other, own) ?? []);
   const isElsewhere = atOwnName?.kind === 'answered' && atOwnName.report.runId !== own.runId;
   if (runs.includes(own.runId) || (runs.length === 0 && !isElsewhere)) return null;
-  const text = `The name ${own.name} leads to another running member, so this one is a clone, and serves no client. To make clones a separate group, give them a list of their own names, and run \`vedette group separate\` at one.`;
+  const text = `The name ${own.name} resolves to another running member, so this one is a clone, and serves no clients. To make clones a separate group, give them a list of their own names, and run \`vedette group separate\` on one of them.`;
   return { kind: 'clone', title: 'A member is a clone', text, command: null };
 }
 
@@ -203,10 +203,10 @@ function loneList(facts: AdmissionFacts): Objection | null {
   const others = fellowsIn(facts).find(({ list }) => list.names.length > 2 && list.names.includes(savedName));
   if (savedName === own.name && (others === undefined || formerNames.length === 2)) return null;
   const list = others === undefined ? `--members ${formerNames.join(',')}` : describeList(others.list);
-  const text = `${own.name} lists only itself, but its folder is that of ${savedName} in a larger group. Restart it with ${list}. A group shrinks to one member by way of two. To make this folder a separate group:`;
+  const text = `${own.name} lists only itself, but its data directory belongs to ${savedName} in a larger group. Restart it with ${list}. To shrink a group to one member, shrink it to two first. To make this directory a separate group:`;
   return {
     kind: 'list',
-    title: 'A member has a wrong list',
+    title: 'A member has the wrong member list',
     text,
     command: `vedette group separate ${own.name}`,
   };
@@ -224,7 +224,7 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
       : strangers.at(0);
   return stranger === undefined
     ? null
-    : copyOf(own, `one from the running group of ${describeList(stranger.list)}`);
+    : copyOf(own, `the running group of ${describeList(stranger.list)}`);
 }
 
 /** The others have changed the secret, and do not give it to this member. */

@@ -23,7 +23,7 @@ export function disagreements({ own, contacts, others }: GroupView): Note[] {
       ? [
           {
             kind: 'problem',
-            text: `${name} has a password that the group has given up.`,
+            text: `${name} has a password that the group has retired.`,
             detail: 'Clients cannot use it.',
           },
         ]

@@ -122,7 +122,7 @@ export function weaknessNote(
       return {
         kind: 'weakness',
         text: `${name} has a slow disk.`,
-        detail: `An fsync takes ${ms}, and a failover waits for at least four. Raise the IOPS of its volume, or move its folder to a faster disk.`,
+        detail: `An fsync takes ${ms}, and a failover waits for at least four. Raise the IOPS of its volume, or move its data directory to a faster disk.`,
       };
     case 'clock':
       return {

@@ -40,7 +40,7 @@ export function decideFormation(
   const withData = sorted.filter(({ hasData }) => hasData);
   if (withData.length > 1) {
     const names = withData.map(({ name }) => name).join(' and ');
-    const reason = `${names} have data in their folders. Keep the data at one member, and empty the other folders.`;
+    const reason = `${names} all have existing data. Keep the data of one member, and empty the other data directories.`;
     return own.hasData
       ? { kind: 'conflict', reason }
       : { kind: 'wait', notes: [{ kind: 'problem', text: reason }] };
@@ -79,7 +79,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   if (list.isCluster !== own.list.isCluster || (shardedLayoutOf(best.group) !== null) !== isSharded(own.list))
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
   if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
-  const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder. But if it has only lost member/, it may have that group's last writes. Then restore that.`;
+  const reason = `${name} already belongs to a group, whose data would replace this member's. To join it, empty this member's data directory. If this member has only lost its member/ subdirectory, restore that instead, because it may have the group's last writes.`;
   return { kind: 'conflict', reason };
 }
 

@@ -16,7 +16,7 @@ export function sizeOf(list: MemberList): GroupSize {
   return { acknowledgements: Math.floor((copies - 1) / 2), quorum };
 }
 
-const NOT_YET_DURABLE = 'Durable mode is not on yet, so no other member takes over from the master.';
+const NOT_YET_DURABLE = 'Durable mode is not enabled yet, so there is no automatic failover.';
 
 function isNotYetDurable(list: MemberList, group: Group | null): boolean {
   return group?.size.acknowledgements === 0 && sizeOf(list).acknowledgements > 0;
@@ -24,7 +24,7 @@ function isNotYetDurable(list: MemberList, group: Group | null): boolean {
 
 /** For a group that has grown from one member, or has had a witness under 0.2.0. */
 export function plainGroupNotes({ list, group }: GroupView): Note[] {
-  const detail = 'It begins when all members run at the same time, with this list and this release.';
+  const detail = 'It is enabled once all members are running with this member list and this release.';
   return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
 }
 
@@ -36,10 +36,10 @@ export function promiseOf(list: MemberList, group: Group | null): string {
   if (list.isCluster) return 'In each shard one member may fail, and no acknowledged write is lost.';
   if (copies === 1) return 'This group has one copy of the data, and no failover.';
   if (votingWitness(list) !== null)
-    return 'With two copies and a witness any one member may fail, and no acknowledged write is lost.';
+    return 'With two data members and a witness any one member may fail, and no acknowledged write is lost.';
   if (copies === 2)
     return 'With two members no acknowledged write is lost, but clients need both. A third member allows a failover.';
-  return `${acknowledgements} of the ${copies} copies may fail, and no acknowledged write is lost.`;
+  return `${acknowledgements} of the ${copies} data members may fail, and no acknowledged write is lost.`;
 }
 
 export function nextSize(groupView: GroupView, record: GroupRecord | null): GroupSize {

@@ -101,10 +101,10 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
   const { best, silent } = loss;
   const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
   if (best === null && silent.length > 0) return { ...note, detail: reason };
-  const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
+  const condition = silent.length === 0 ? 'To' : 'Start the unreachable members. If they are permanently lost, to';
   return {
     ...note,
-    detail: `${reason} ${condition} go on ${best === null ? 'without data' : `with the data of ${best}`}:`,
+    detail: `${reason} ${condition} continue ${best === null ? 'without data' : `with the data of ${best}`}:`,
     command: `vedette group accept-loss ${best ?? copies.toSorted()[0]}`,
   };
 }

@@ -70,7 +70,7 @@ export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn
   const rival = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS ? rivalOf(own, others) : undefined;
   return rival === undefined
     ? turn
-    : { kind: 'wait', reason: `Waiting to stop until ${rival.name} has handed over.` };
+    : { kind: 'wait', reason: `Waiting to stop until ${rival.name} has finished its switchover.` };
 }
 
 /**

@@ -95,7 +95,7 @@ export class Folder extends ServerFiles {
       if (!isSystemError(error)) throw error;
       throw new ServeError(
         'BAD_FOLDER',
-        `the folder ${settings.directory} cannot be used: ${systemErrorText(error)}`,
+        `the directory ${settings.directory} cannot be used: ${systemErrorText(error)}`,
       );
     }
   }
@@ -179,10 +179,10 @@ export class Folder extends ServerFiles {
     if (format > FORMAT)
       throw new ServeError(
         'BAD_FOLDER',
-        `${this.statePath} has format ${format}, of a later release. With an empty folder the member joins anew.`,
+        `${this.statePath} has format ${format}, of a later release. Empty the data directory to rejoin as a new member.`,
       );
     if (failsAsWhole(this.disk, this.settings.directory))
-      throw new ServeError('BAD_FOLDER', `the disk of ${this.settings.directory} gives I/O errors`);
+      throw new ServeError('BAD_FOLDER', `the disk of ${this.settings.directory} returns I/O errors`);
     this.stateProblem = `${this.statePath} is not valid`;
     return null;
   }

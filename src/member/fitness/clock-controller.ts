@@ -51,7 +51,7 @@ export class ClockController {
 
   get notes(): Note[] {
     const text =
-      'The clocks of the running members disagree, and the others are awaited before keys may expire.';
+      'The clocks of the running members disagree, so keys do not expire until the other members have started.';
     return this.isWaiting ? [waiting(text, 'Start them, or correct the clocks.')] : [];
   }
 

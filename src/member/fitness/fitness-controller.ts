@@ -175,7 +175,7 @@ export class FitnessController {
     if (nowMs < this.nextAttemptAtMs || !isSteady(groupView)) return;
     this.nextAttemptAtMs = nowMs + REPETITION_FACTOR * WEAK_MASTER_MS;
     this.yieldedFor = weakness;
-    context.log.notice(`${weaknessNote(own, weakness).text} It hands over to ${successor}.`);
+    context.log.notice(`${weaknessNote(own, weakness).text} Switching over to ${successor}.`);
     const { host, port } = addressOf(successor, 'server');
     const [receiver, order] = groupView.list.isCluster
       ? [addressOf(successor, 'clients'), ['CLUSTER', 'FAILOVER']]
@@ -189,7 +189,7 @@ export class FitnessController {
       (error, reply) => {
         connection.close();
         const problem = error ?? (reply instanceof ReplyError ? reply : null);
-        if (problem !== null) context.log.warning(`Cannot hand over to ${successor}: ${reasonOf(problem)}`);
+        if (problem !== null) context.log.warning(`Cannot switch over to ${successor}: ${reasonOf(problem)}`);
       },
       COMMAND_TIMEOUT_MS,
     );

@@ -133,7 +133,7 @@ export function problemOfList(list: MemberList): string | null {
   const { names, witnesses, isCluster, shardCount } = list;
   const twice = names.find((name, index) => names.indexOf(name) !== index);
   if (twice !== undefined) return `the list of members has ${twice} twice`;
-  if (dataMembers(list).length === 0) return 'the list has no member but witnesses';
+  if (dataMembers(list).length === 0) return 'the list has no data member';
   if (isCluster && witnesses.length > 0)
     return `a ${isSharded(list) ? 'sharded group' : 'cluster'} has no witnesses`;
   if (shardCount !== undefined && (shardCount < 1 || shardCount > MAX_SHARDS))
@@ -150,7 +150,7 @@ export function problemOfList(list: MemberList): string | null {
       const address = formatAddress({ host: addressOf(name, 'clients').host, port });
       const other = owners.get(address);
       if (other !== undefined)
-        return `${other} and ${name} would both use ${address}; choose neighbouring ports`;
+        return `${other} and ${name} would both use ${address}; choose consecutive ports`;
       owners.set(address, name);
     }
   }

@@ -259,7 +259,7 @@ export class PeerStream {
       const { report } = answer;
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
-        return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
+        return { kind: 'absent', reason: `it resolves to the member ${report.name}`, found: report };
       if (report.hasObserverUser !== true && this.owner.request(this.name).sender !== null)
         return { kind: 'old-release', reason: `it ${OLD_RELEASE}` };
       const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;

@@ -38,7 +38,7 @@ export class Visitors {
     const { claim } = this;
     if (claim === null || nowMs - claim.atMs > REPORT_EXPIRY_MS)
       return nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
-    const text = `${claim.name} counts this member to its group, but this member lists only itself.`;
+    const text = `${claim.name} has this member in its list, but this member lists only itself.`;
     return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
   }
 

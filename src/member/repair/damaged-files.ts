@@ -106,7 +106,7 @@ export class DamagedFiles {
     return {
       paths: [...paths.filter((path) => path !== formerPath), formerPath],
       problem: `its log is ${formerPath}, but --config now names ${manifestPath}`,
-      repair: 'set `appenddirname` and `appendfilename` back, and change them at one member after the other',
+      repair: 'restore the previous `appenddirname` and `appendfilename`, and then change them on one member at a time',
     };
   }
 
@@ -118,7 +118,7 @@ export class DamagedFiles {
     if (files.hasLog || (this.isFounding() && files.hasSnapshot)) return null;
     const logDirectory = dirname(manifestPath);
     if (disk.statusSync(logDirectory)?.isFile === true)
-      return { paths: [], problem: `${logDirectory} is no folder`, repair: 'restore that folder' };
+      return { paths: [], problem: `${logDirectory} is not a directory`, repair: 'restore that directory' };
     if (!files.hasLoggedWrites) return null;
     return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
   }

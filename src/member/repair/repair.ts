@@ -87,29 +87,29 @@ export class Repair {
     const { self, directory } = this.context.settings;
     if (this.check.isFolderGone) {
       const step = this.hasOtherCopies
-        ? 'Restart this member while the others work. It then copies the data again.'
+        ? 'Restart this member while the others are healthy. It then resynchronizes from them.'
         : 'Its data may be only in memory now. Save them with `vedette-cli --rdb FILE`, then restart it with that file as dump.rdb.';
       const text = `The files of ${self} in ${directory} were deleted or moved while it ran. ${step}`;
       return { title: 'A member has lost its files', text, command: null };
     }
     if (this.hasFailingDisk) {
       const cause = this.check.problem ?? 'its server cannot write the AOF';
-      const text = `The disk of ${self} takes no writes in ${directory}: ${cause}. Free or repair it. The member then goes on by itself.`;
+      const text = `${self} cannot write to ${directory}: ${cause}. Free up space or repair the disk. The member then resumes automatically.`;
       return { title: 'A member has a full or failing disk', text, command: null };
     }
     // The member stays ready, because one busy volume under all members must not take them from a load balancer.
     if (this.isFsyncOverdue) {
-      const text = `The disk of ${self} does not finish an fsync in ${directory}. Until it does, this member takes no part in a failover. Repair that disk, and stop no other member.`;
+      const text = `An fsync of ${self} in ${directory} is stuck. Until it completes, this member cannot take part in a failover. Repair that disk, and do not stop any other member.`;
       return { title: 'A member has a hanging disk', text, command: null };
     }
     if (this.damage === null) return null;
     if (this.damage.lacksDatabases === true) {
-      const text = `The files of ${self} use a database that its server lacks. Raise \`databases\` in its --config, and restart it. If that setting is right, the files are damaged: move its folder away while the others work, and restart it.`;
+      const text = `The files of ${self} use a database that its server lacks. Raise \`databases\` in its --config, and restart it. If that setting is right, the files are corrupt: move its data directory away while the others are healthy, and restart it.`;
       return { title: 'A member has too few databases', text, command: null };
     }
     const problem = this.damage.problem.replace(/\.$/, '');
     if (DENIED.test(problem)) {
-      const text = `${self} cannot read its files: ${problem}. Let the user of the member read and write all files in ${directory}. The member then goes on by itself.`;
+      const text = `${self} cannot read its files: ${problem}. Give the member's system user read and write access to all files in ${directory}. The member then resumes automatically.`;
       return {
         title: 'A member cannot read its files',
         text,
@@ -119,7 +119,7 @@ export class Repair {
     }
     const cause = `${self} has damaged files: ${problem}.`;
     const waiting =
-      'It keeps them until the group works, because they may be the last copy of some writes. Start each member that is stopped.';
+      'It keeps them until the group is available, because they may be the last copy of some writes. Start each member that is stopped.';
     const text = this.hasOtherCopies
       ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
       : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
@@ -184,7 +184,7 @@ export class Repair {
     try {
       const target = files.setAside(damage);
       log.warning(
-        `This member has damaged files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and copies the data again.`,
+        `This member has damaged files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and is resynchronizing.`,
       );
     } catch (error) {
       if (!isSystemError(error)) throw error;
@@ -205,7 +205,7 @@ export class Repair {
     const successor = master === undefined ? null : successorOf(groupView, master);
     if (successor === null || this.nowMs < this.nextHandOverMs) return;
     this.nextHandOverMs = this.nowMs + DISK_SWITCHOVER_RETRY_MS;
-    this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);
+    this.context.log.warning(`The master cannot write to its disk. Switching over to ${successor.name}.`);
     const { host, port } = addressOf(successor.name, 'server');
     server.order(
       list.isCluster
@@ -217,10 +217,10 @@ export class Repair {
   private lastResort({ paths, repair }: Damage): string {
     const { settings, folder, serverFiles } = this.context;
     const giveUp = this.hasOtherCopies
-      ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
-      : 'Or empty the folder, and restore a backup.';
+      ? 'Or discard these data by starting with an empty data directory. `vedette status` then shows the next step.'
+      : 'Or empty the data directory, and restore a backup.';
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
-      return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
+      return `restore that file. Or remove ${folder.statePath}, empty the other members' data directories, and restart all. The group then forms from these data. ${giveUp}`;
     if (paths.includes(serverFiles.nodesPath)) return `restore that file. ${giveUp}`;
     if (paths.includes(serverFiles.groupFilePath)) return 'restore that file, or remove it.';
     return `${repair ?? this.usualRepair}. ${giveUp}`;
@@ -229,7 +229,7 @@ export class Repair {
   private get usualRepair(): string {
     const { directory, config } = this.context.settings;
     return this.context.serverFiles.hasLog
-      ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${join(directory, config.manifestFile)}\``
+      ? `back up the directory, and truncate the corrupt part with \`vedette-check-aof --fix ${join(directory, config.manifestFile)}\``
       : `replace ${join(directory, config.snapshotFile)}`;
   }
 

@@ -44,7 +44,7 @@ export class ServerRequests {
     const ranking = rankingOf(group, acceptsLoss);
     if (ranking.ranked.length === 0) return refuse(describeRefusals(refusalsOf(ranking)));
     const [receiver, order] = this.orderFor(ranking.ranked[0].member, acceptsLoss);
-    context.log.notice(`A client orders a failover to ${ranking.ranked[0].member}.`);
+    context.log.notice(`A client requested a failover to ${ranking.ranked[0].member}.`);
     answerWhenReady<string | null>(
       client,
       (ready) => this.ask(receiver, order, ready),

@@ -23,7 +23,7 @@ export class MasterLog {
     const master = shard.isWritable && shard.leader !== null ? memberOf(shard.leader.name) : null;
     if (master !== null) {
       if (master !== this.master || this.hasWarnedOfOutage) {
-        const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
+        const former = this.master === null || this.master === master ? '' : `, replacing ${this.master}`;
         log.notice(`The master of ${subject} is ${master}${former}.`);
       }
       [this.master, this.outageSinceMs, this.hasWarnedOfOutage] = [master, null, false];
@@ -33,9 +33,9 @@ export class MasterLog {
     if (this.hasWarnedOfOutage || nowMs - (this.outageSinceMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
     const sentences = [
-      `This member finds no master of ${subject} that takes writes.`,
+      `This member cannot find a writable master of ${subject}.`,
       ...(own.typedNotes ?? []).map(reasonIn),
-      `\`vedette status ${memberOf(own.name)}\` tells the next step.`,
+      `\`vedette status ${memberOf(own.name)}\` shows the next step.`,
     ];
     log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
   }

@@ -272,7 +272,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     const nowMs = platform.clock.monotonicMs();
     if (nowMs - (this.stuckSinceMs ??= nowMs) < settings.maxWaitMs) return;
     log.notice(
-      `Closing the client ${this.name}: it takes no replies, and the proxy is at its limit of memory`,
+      `Closing the client ${this.name}: it is not reading its replies, and the proxy is at its memory limit`,
     );
     this.destroy();
   }

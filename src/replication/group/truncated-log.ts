@@ -27,7 +27,7 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     disk.unlinkSync(directory.watermark.path);
     const result = isOnlyCopy
       ? 'An operator has accepted that'
-      : "This server's data count as incomplete until it has caught up";
+      : "This server's data are treated as incomplete until it has caught up";
     server.log.warning(`${loss.text}. ${result}.`);
     return null;
   } catch (error) {

@@ -255,7 +255,7 @@ describe('a node that restarts', () => {
       cluster.until(() => cluster.claimants(next).includes('m2'), 2000);
       cluster.untilReady();
       expect(cluster.claimants(next)).toEqual(['m2']);
-      expect(cluster.linesOf('m2').filter((line) => line.includes('Taking back 1 slots'))).toHaveLength(1);
+      expect(cluster.linesOf('m2').filter((line) => line.includes('Reclaiming 1 slots'))).toHaveLength(1);
     }
   });
 

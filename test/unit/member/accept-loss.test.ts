@@ -73,7 +73,7 @@ test.each([THREE, { members: ['a', 'b'] }])(
       const world = formed(options);
       world.loseDisk(host);
       world.start(host);
-      const isNamed = () => options.members.some((each) => /To go on/.test(world.notesOf(each).join()));
+      const isNamed = () => options.members.some((each) => /To continue/.test(world.notesOf(each).join()));
       world.until(() => isNamed() || world.isReady(host), LIMIT_MS);
       expect(isNamed()).toBe(false);
     }

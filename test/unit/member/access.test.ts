@@ -509,7 +509,7 @@ describe('a password that the group has given up', () => {
       [true, true, true],
     ]);
     expect(world.notesOf('a')).toEqual([
-      expect.stringContaining('c:6379 has a password that the group has given up'),
+      expect.stringContaining('c:6379 has a password that the group has retired'),
     ]);
     restart(world, 'b', undefined, [PASSWORD]);
     world.advance(500);

@@ -5,7 +5,7 @@ import type { ServedOptions, ServedWorld } from '../../../src/apps/simulator/ser
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const COPIES = { members: ['x', 'y', 'z'] };
-const SEPARATE = /is a copy of .* vedette group separate \w+:6379$/;
+const SEPARATE = /was copied from .* vedette group separate \w+:6379$/;
 
 function withKey(options: ServedOptions = THREE): ServedWorld {
   const world = formed(options);
@@ -75,7 +75,7 @@ describe('copies of all folders', () => {
     formed(COPIES, world);
     formed(THREE, world);
     expectSeparate(world, 'x');
-    expect(world.notesOf('x')).toEqual([expect.stringMatching(/a:6379, which runs again/)]);
+    expect(world.notesOf('x')).toEqual([expect.stringMatching(/a:6379, which is running again/)]);
   });
 
   test('of a cluster become a separate cluster with the same slots', () => {
@@ -133,7 +133,7 @@ describe('a copy of one folder', () => {
     world.advance(3000);
     world.start('c');
     world.advance(3000);
-    expectHeld(world, 'x', /copy of that of c:6379\. Stop this member, empty its folder/);
+    expectHeld(world, 'x', /copied from c:6379\. Stop this member, empty its data directory/);
     expect(world.order('x', 'separate')).toMatch(/works in the original group/);
     untilReady(world, THREE.members);
   });
@@ -147,12 +147,12 @@ describe('a copy of one folder', () => {
       copyFolder(world, original, copy);
       world.start(copy);
       world.advance(3000);
-      expectHeld(world, copy, /which is still on its list/);
+      expectHeld(world, copy, /which is still in the member list/);
       world.start(original);
       untilReady(world, ['a', original]);
       expect(call(world, original, 'APPEND', 'key', '!')).toBe(9);
       world.advance(1000);
-      expectHeld(world, copy, /Stop this member, empty its folder/);
+      expectHeld(world, copy, /Stop this member, empty its data directory/);
     },
   );
 
@@ -180,7 +180,7 @@ describe('a copy of one folder', () => {
     expectHeld(world, 'clone', /has a new address, or is a clone/);
     formed(THREE, world);
     world.advance(6000);
-    expectHeld(world, 'clone', /is a copy|this one is a clone/);
+    expectHeld(world, 'clone', /was copied from|this one is a clone/);
   });
 });
 

@@ -87,7 +87,7 @@ test('a distant master that has taken over for a restart does not stay', () => {
 });
 
 test.each([
-  ['hands over', 9, 'b'],
+  ['Switching over', 9, 'b'],
   ['stays if a zone would get two of three masters', 3, 'a'],
 ])('the distant master of a shard %s', (_outcome, zones, master) => {
   const world = new ServedWorld();

@@ -85,7 +85,7 @@ test('backups, the log and the stream to a replica have the data, and no passwor
   ];
   for (const text of [backup, stream])
     expect(text).toMatch(/early-value.*late-value|late-value.*early-value/s);
-  expect(log.join()).toContain('Changing the secret');
+  expect(log.join()).toContain("Rotating the members' secret");
   for (const text of [backup, stream, log.join()])
     expect(secrets.filter((each) => text.includes(each))).toEqual([]);
 });

@@ -18,7 +18,7 @@ test('the log offers accept-loss only when no member is silent', () => {
   const world = formed(THREE, new ServedWorld({}, 'notice'));
   for (const host of ['a', 'b']) world.loseDisk(host);
   world.advance(10_000);
-  expect(logOf(world, 'c')).toContain('Start the silent members');
+  expect(logOf(world, 'c')).toContain('Start the unreachable members');
   expect(logOf(world, 'c')).not.toContain('accept-loss');
   for (const host of ['a', 'b']) world.start(host);
   world.advance(10_000);
@@ -35,7 +35,7 @@ test('the log advises no repair by hand while a member waits briefly for the oth
   expect(world.notesOf('c').join()).toContain('check-aof');
   for (const host of ['a', 'b']) world.start(host);
   untilReady(world, THREE.members);
-  expect(logOf(world, 'c')).toContain('copies the data again');
+  expect(logOf(world, 'c')).toContain('is resynchronizing');
   expect(logOf(world, 'c')).not.toContain('check-aof');
 });
 
@@ -115,7 +115,7 @@ test('a member says that the masters are spread unevenly, until it has taken its
   world.start(master);
   untilReady(world, members);
   world.advance(2000);
-  expect(world.notesOf(master).join()).toContain('is about to take its shard back');
+  expect(world.notesOf(master).join()).toContain('is about to start');
   world.advance(15_000);
   expect(world.masters).toContain(master);
   expect(world.notesOf(master)).toEqual([]);

@@ -44,7 +44,7 @@ test('a shard comes and goes while the other members and their servers keep runn
 }, 120_000);
 
 test.each([
-  ['', 'has no member'],
+  ['', 'has no data member'],
   ['a,b,c', 'needs 9 members'],
   [`${NINE.join()},b`, 'b:6379 twice'],
   [`${NINE.join()},j:x`, 'is not HOST'],

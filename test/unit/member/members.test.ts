@@ -219,8 +219,8 @@ describe('a formed group', () => {
     leaveData(world, 'y');
     world.start('y', { members: ['a', 'b', 'y'] });
     world.advance(3000);
-    expect(world.machine('x').failure?.message).toContain('belongs to another group');
-    expect(world.machine('y').failure?.message).toContain('has a group already');
+    expect(world.machine('x').failure?.message).toContain('belongs to a different group');
+    expect(world.machine('y').failure?.message).toContain('already belongs to a group');
     expect(THREE.members.map((host) => world.isReady(host))).toEqual([true, true, true]);
   });
 

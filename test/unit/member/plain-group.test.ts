@@ -8,7 +8,7 @@ function plainGroup(options: ServedOptions): ServedWorld {
   world.kill('a');
   for (const host of 'ab') world.start(host, options);
   untilReady(world, ['a', 'b']);
-  expect(world.notesOf('a').join()).toContain('Durable mode is not on yet');
+  expect(world.notesOf('a').join()).toContain('Durable mode is not enabled yet');
   expect(call(world, 'b', 'INCR', 'n')).toBe(1);
   world.advance(100);
   return world;

@@ -71,7 +71,7 @@ describe('a member with damaged files', () => {
       expect(world.notesOf('c')).toContainEqual(
         expect.stringMatching(/has damaged files.*may be the last copy/),
       );
-      expect(world.notesOf('a').join()).not.toContain('To go on without data');
+      expect(world.notesOf('a').join()).not.toContain('To continue without data');
     },
   );
 
@@ -323,7 +323,7 @@ describe.each(['appenddirname log', 'appendfilename log.aof'])('a new %s', (dire
     for (const host of THREE.members) world.kill(host);
     for (const host of THREE.members) world.start(host, changed);
     world.advance(15_000);
-    expect(world.notesOf('a').join()).toContain('set `appenddirname` and `appendfilename` back');
+    expect(world.notesOf('a').join()).toContain('restore the previous `appenddirname` and `appendfilename`');
     expect(world.notesOf('a').join()).not.toContain('accept-loss');
     for (const host of THREE.members) world.kill(host);
     for (const host of THREE.members) world.start(host, THREE);
@@ -364,7 +364,7 @@ test('a member whose whole disk gives I/O errors at its start ends, and keeps it
   const mend = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO' });
   world.start('c');
   world.advance(3000);
-  expect(world.machine('c').failure?.message).toMatch(/gives I\/O errors/);
+  expect(world.machine('c').failure?.message).toMatch(/returns I\/O errors/);
   mend();
   world.start('c');
   untilReady(world, THREE.members);
@@ -382,7 +382,7 @@ describe.each([[[]], [['appendfsync always']]])('a master with a failing disk (%
       world.until(() => world.masters.some((host) => host !== 'a'), 3000);
       world.advance(3000);
       expect([world.isRunning('a'), world.isReady('a')]).toEqual([true, false]);
-      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/disk of a:6379 takes no writes/));
+      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/a:6379 cannot write to/));
       made.mend();
       world.until(() => world.isReady('a'), LIMIT_MS);
       for (const client of clients)
@@ -416,7 +416,7 @@ test('a member says that its fsync hangs, although no reply waits for it', () =>
   const release = world.virtualWorld.host('c').disk.faults.hang('');
   expect(call(world, 'a', 'INCR', 'n')).toBe(11);
   world.advance(14_000);
-  expect(world.notesOf('c')).toEqual([expect.stringContaining('does not finish an fsync')]);
+  expect(world.notesOf('c')).toEqual([expect.stringContaining('is stuck. Until it completes')]);
   release();
   world.advance(3000);
   expect(world.notesOf('c')).toEqual([]);

@@ -142,7 +142,7 @@ test.each([6379, 26379])('after SHUTDOWN at port %i the member starts that part 
   ask('AUTH', PASSWORD);
   ask('SHUTDOWN');
   world.advance(5000);
-  expect(log.join()).toContain(port === 6379 ? 'The server has ended' : 'Sentinel is now ready to exit');
+  expect(log.join()).toContain(port === 6379 ? 'The server exited' : 'Sentinel is now ready to exit');
   expect(connect(world, 'a', port)('AUTH', PASSWORD)).toBe('OK');
   untilReady(world, THREE.members);
   expect(call(world, 'c', 'INCR', 'n')).toBe(2);

@@ -6,7 +6,7 @@ import { makeIncrementsDear } from '../../support/dear-writes.js';
 import { printed } from '../../support/printed-status.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
-const KILLED = 'hangs, and is killed';
+const KILLED = 'is unresponsive. Killing it';
 const TRANSACTION = "for i = 1, 9 do redis.call('INCRBY', 'counter', 10000) end";
 const logOf = (world: ServedWorld, host: string): string => world.machine(host).process.output.join('\n');
 
@@ -26,7 +26,7 @@ test.each([
 ])('a server is not killed while it replays one %s for 90 s', (_, command) => {
   const world = replaying(command);
   world.advance(90_000);
-  expect(logOf(world, 'a')).toContain('The server replays slow writes');
+  expect(logOf(world, 'a')).toContain('The server is replaying slow writes');
   expect(logOf(world, 'a')).not.toContain(KILLED);
   untilReady(world, ['a']);
   expect(call(world, 'a', 'GET', 'counter')).toBe('90000');

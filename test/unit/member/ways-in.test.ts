@@ -83,7 +83,7 @@ describe('a proxy that is no member', () => {
 
   test.each([
     ['it has another password', THREE, 'wrong'],
-    ['it belongs to no cluster', NINE, PASSWORD],
+    ['it is not part of a cluster', NINE, PASSWORD],
   ])('ends the wait at its limit, and tells of a member that %s', (reason, options, password) => {
     const world = formed({ members: ['a'] });
     world.startFront('front', options, { passwords: () => [password], proxy: { maxWaitMs: 700 } });

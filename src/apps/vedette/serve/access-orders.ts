@@ -23,15 +23,15 @@ export async function changes(
   ];
   for (const subject of subjects) {
     await access.request(member, 'revert', bytesFromText(subject));
-    screen.line(`The ${subject} follows the files again.`);
+    screen.line(`Reverted the ${subject} to match --config.`);
   }
   if (subjects.length > 0) return;
   const { changes: listed = [], report } = await access.request(member, 'list-changes');
-  if (listed.length === 0) screen.line('The users and settings are those of the files.');
+  if (listed.length === 0) screen.line('No user or setting differs from --config.');
   for (const { subject, value, inFile } of listed)
     screen.line(`${subject}: ${value}${inFile === null ? '' : ` (--config: ${inFile})`}`);
   if (mayLackChanges(report))
-    screen.line(`Warning: ${member} has not heard most members, so it may lack changes. Ask another member.`);
+    screen.line(`Warning: ${member} cannot reach a majority of the members, so this list may be incomplete. Ask another member.`);
 }
 
 function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {
@@ -48,11 +48,11 @@ export async function rotateSecret(access: MemberAccess, screen: Screen, member:
     member,
     ({ access: own }) => own?.isChangingSecret === false && own.appliedKeyring === own.keyring,
   );
-  screen.line('The members have a new secret, and refuse the former one.');
+  screen.line("Rotated the members' secret. The previous one is no longer accepted.");
 }
 
 /** @throws ServeError */
 async function checkRelease(access: MemberAccess, member: MemberName): Promise<void> {
   if ((await access.ask(member)).access === undefined)
-    throw new ServeError('REFUSED', `${member} runs an earlier release, which does not know this command`);
+    throw new ServeError('REFUSED', `${member} runs an earlier release, which does not support this command`);
 }

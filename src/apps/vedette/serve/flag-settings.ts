@@ -72,7 +72,7 @@ export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
   if (flags.membersFile !== undefined) {
     if (flags.cluster !== true && shards === undefined)
       refuse(
-        '--members-file needs --cluster or --shards. A group gets another list by a restart with --members.',
+        '--members-file needs --cluster or --shards. To change an unsharded group, restart its members with a new --members.',
       );
     return checkedList(
       readMembersFile(disk, flags.membersFile, flags.port, shards).names,
@@ -263,7 +263,7 @@ function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
       `--replicate-from does not work with ${flags.cluster === true ? '--cluster' : '--shards'}. Start the members without it, and copy the data with \`vedette migrate\`.`,
     );
   if (usesTls && flags.cert === undefined)
-    refuse('--source-tls needs --cert, and the authority of the source in --cacert');
+    refuse("--source-tls needs --cert, and the source's CA certificate in --cacert");
   const password =
     readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, flags.sourcePassword, [
       'VEDETTE_SOURCE_PASSWORD',

@@ -28,7 +28,7 @@ export async function frontSettings(
   } catch (error) {
     if (!isSystemError(error)) throw error;
     log.notice(
-      `The members' addresses cannot be kept in ${addressDirectory}: ${systemErrorText(error)}. With another --dir the next start needs no name server.`,
+      `Cannot cache the members' addresses in ${addressDirectory}: ${systemErrorText(error)}. Choose a writable --dir, so that the next start does not depend on DNS.`,
     );
     return access;
   }
@@ -54,5 +54,5 @@ async function checkSocket({ disk, network }: Platform, path: string): Promise<v
   if (isInUse) throw new ServeError('PORT_IN_USE', `--socket ${path} is in use by another process`);
   const status = disk.statusSync(path);
   if (status !== null && (status.isFile || status.isDirectory))
-    throw new ServeError('BAD_SETTING', `--socket ${path} exists, and is no socket`);
+    throw new ServeError('BAD_SETTING', `--socket ${path} exists, and is not a socket`);
 }

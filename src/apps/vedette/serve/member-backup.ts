@@ -163,10 +163,10 @@ export class MemberBackup {
 
   private onExit(how: string): void {
     if (this.killing === null) {
-      this.log.warning(`The follower of the backup has ended with ${how}.`);
+      this.log.warning(`The continuous backup process exited with ${how}.`);
       this.restartAtMs = this.machine.platform.clock.monotonicMs() + this.restartDelayMs;
       this.restartDelayMs = Math.min(2 * this.restartDelayMs, LONGEST_RESTART_DELAY_MS);
-      this.update({ problem: this.report.problem ?? `The follower has ended with ${how}.` });
+      this.update({ problem: this.report.problem ?? `The backup process exited with ${how}.` });
     }
     this.killing?.cancel();
     this.killing = this.process = null;

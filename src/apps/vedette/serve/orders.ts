@@ -25,7 +25,7 @@ export async function takeOver(
   const follower = reports.find(({ hasSource, hasData }) => hasSource && hasData)?.name ?? member;
   const isEarlierRelease = reports.find(({ name }) => name === follower)?.access === undefined;
   const { remarks = [] } = isEarlierRelease
-    ? { remarks: [`${follower} runs an earlier release, which takes over no user and no setting.`] }
+    ? { remarks: [`${follower} runs an earlier release, which does not copy users or settings.`] }
     : await access.request(follower, 'inspect-source');
   for (const remark of remarks) screen.line(remark);
   if (isDryRun) return screen.line('Nothing has changed.');
@@ -84,17 +84,17 @@ async function acceptLossAt(
   const mates = shardOf(own.group?.layout ?? null, own.name)?.members ?? own.list.names;
   const silent = mates.filter((name) => ![own, ...others].some((report) => report.name === name));
   const leads = await Promise.all(silent.map((name) => access.leads(name, own.list)));
-  if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} works as master`);
+  if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} is running as master`);
   const formerTerm = own.server?.term ?? 0;
   await access.request(member, 'accept-loss', own.name);
   // A member that has copied the data can take over before the next report.
   const hasMaster = ({ server }: Report): boolean =>
     server !== null && (server.isLeading || (server.counts && server.term > formerTerm));
   const { server } = serverIn(await untilReport(access, member, (report) => hasMaster(serverIn(report))));
-  screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
+  screen.line(`${server?.master ?? member} is the master. Members without data will resynchronize from it.`);
   if (silent.length < majorityOf(mates.length)) return;
   screen.line(
-    `Warning: ${silent.join(', ')} did not answer. If they are only cut off, they may still take writes, and lose these when they reach ${member}. In that case stop ${member} now, and start it with an empty folder.`,
+    `Warning: ${silent.join(', ')} did not answer. If they are only partitioned, they may still accept writes, which are lost when they reconnect to ${member}. In that case stop ${member} now, and start it with an empty data directory.`,
   );
 }
 
@@ -103,7 +103,7 @@ export async function separate(access: MemberAccess, screen: Screen, member: Mem
   await access.ask(member, 'separate');
   const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
   screen.line(
-    `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` tells when it serves, or what it needs.`,
+    `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` shows whether it is available, or what it is waiting for.`,
   );
 }
 
@@ -121,7 +121,7 @@ export async function untilReport(
     if (clock.monotonicMs() > endMs)
       throw new ServeError(
         'NO_ANSWER',
-        `${member} has not got there in ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
+        `${member} did not finish within ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
       );
     await delay(timers, CHECK_MS);
   }

@@ -55,7 +55,7 @@ export async function findPlace(
     if (typeof place !== 'string') {
       if (await isHiddenByBind(platform, flags, list, place))
         log.warning(
-          `With --bind ${flags.bind} the members on other machines cannot reach this one. Add the address to which ${hostOf(place.self)} leads, or give no --bind.`,
+          `With --bind ${flags.bind} the members on other machines cannot reach this one. Add the address that ${hostOf(place.self)} resolves to, or omit --bind.`,
         );
       return place;
     }
@@ -156,7 +156,7 @@ async function localCandidates(
   if (bound.length > 0) return bound;
   const unresolved = names.filter((_, index) => addresses[index].length === 0).map(hostOf);
   if (local.length > 0 || unresolved.length === 0) return namesWith(local);
-  return `Waiting for ${unresolved.join(', ')} to resolve, because no other name in the list leads to this machine.`;
+  return `Waiting for ${unresolved.join(', ')} to resolve, because no other name in the list resolves to this machine.`;
 }
 
 async function hostsOfName(
@@ -173,7 +173,7 @@ async function hostsOfName(
   const hasRemoteMember = !isPlain && (await isAnyRemote(platform, list));
   const hosts = await usable(platform, hostsForName({ addresses, local, hasRemoteMember }));
   if (hosts.length > 0) return hosts;
-  return `This machine cannot listen on ${addresses.join(' or ')}, where ${host} leads. Waiting for that to change; --bind names another address to listen on.`;
+  return `This machine cannot listen on ${addresses.join(' or ')}, the address of ${host}. Waiting for that to change; --bind sets another address to listen on.`;
 }
 
 /** @throws ServeError */
@@ -190,7 +190,7 @@ async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): 
     if (own.length === 0 && isNumericAddress(word))
       throw new ServeError(
         'BAD_LIST',
-        `${problem}. Behind NAT, give the machine's inner address, or no --bind.`,
+        `${problem}. Behind NAT, give the machine's private address, or omit --bind.`,
       );
     if (own.length === 0) return `${problem}, but ${addresses.join(' and ')}. Waiting for that to change.`;
     for (const host of own) hosts.push(host);

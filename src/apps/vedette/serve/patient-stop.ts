@@ -13,7 +13,7 @@ export const DEFAULT_STOP_WAIT_MS = STOP_LIMIT_MS;
 const LOOK_MS = 100;
 const DEPARTING: StopTurn = {
   kind: 'wait',
-  reason: 'Waiting to stop until the others can do without the vote of this member.',
+  reason: 'Waiting to stop until the group has a quorum without this member.',
 };
 
 /** Asked at each look. A short wait has no reason for the log. */
@@ -43,10 +43,10 @@ export function patientStop(
     const { mayStop, reason } = rule();
     if (mayStop) return stopOnce();
     notes.replace(
-      reason === undefined ? [] : [waiting(reason, 'A second signal stops this member at once.')],
+      reason === undefined ? [] : [waiting(reason, 'A second signal stops this member immediately.')],
     );
     if (conditions.hasHeld('asked', true, stopWaitMs ?? DEFAULT_STOP_WAIT_MS)) {
-      log.warning('The time of --stop-wait is over. Stopping, although the group may need this member.');
+      log.warning('The --stop-wait timeout has expired. Stopping, although the group may need this member.');
       return stopOnce();
     }
     timers.after(LOOK_MS, look);

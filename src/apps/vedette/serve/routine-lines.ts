@@ -38,7 +38,7 @@ const PASSING = new RegExp(
     // A client asks in plain text when its handshake is slow, as at a start. A client without TLS gets an error of its own.
     'Error accepting a client connection: the other side does not speak TLS',
     ...['This server does not lead its durable group', 'This master cannot acknowledge writes'],
-    ...['The write of the durable-group-file does not end', 'There is a child ', 'Manual failover timed out'],
+    ...['The write of the durable-group-file is stuck', 'There is a child ', 'Manual failover timed out'],
   ].join('|')})`,
 );
 

@@ -243,7 +243,7 @@ function shardCount(text: string): number {
 function memoryLimit(text: string): number {
   const bytes = parseMemorySize(text);
   if (text === '0' || (bytes >= LEAST_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
-  throw new InvalidArgumentError('It must be 0, or a size from 1mb on, such as 512mb or 2gb.');
+  throw new InvalidArgumentError('It must be 0, or a size of at least 1mb, such as 512mb or 2gb.');
 }
 
 /** Puts addresses in the place of URLs, whose logins count where no flag gives one. @throws RangeError */

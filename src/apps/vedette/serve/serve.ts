@@ -54,7 +54,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
     log.notice(`Received ${signal}: stopping.`);
     stop();
   };
-  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: going on.'));
+  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: ignored.'));
 
   const { self, bindHosts } = await findPlace(platform, flags, list, log);
   const access = accessSettings(platform, flags, list, bindHosts, log);
@@ -139,14 +139,14 @@ async function lockOwnFolder(
     disk.makeDirectorySync(directory);
   } catch (error) {
     if (!isSystemError(error)) throw error;
-    throw new ServeError('BAD_FOLDER', `the folder ${directory} cannot be used: ${systemErrorText(error)}`);
+    throw new ServeError('BAD_FOLDER', `the directory ${directory} cannot be used: ${systemErrorText(error)}`);
   }
   const endMs = clock.monotonicMs() + PORT_WAIT_MS;
   for (;;) {
     const outcome = lockFolder(join(directory, LOCK_FILE));
     if (outcome === 'unsupported')
       log.warning(
-        `${directory} cannot be locked, so a second process could damage its files. A lock needs the program flock, or a file system that takes sockets.`,
+        `${directory} cannot be locked, so a second process could corrupt its files. Locking needs the flock command, or a file system that supports Unix sockets.`,
       );
     if (outcome !== 'taken') return;
     if (clock.monotonicMs() > endMs) {
@@ -154,7 +154,7 @@ async function lockOwnFolder(
       const user = name === null ? 'another process' : `another process, probably the member ${name}`;
       throw new ServeError(
         'BAD_FOLDER',
-        `the folder ${directory} is in use by ${user}. Stop that one, or give another --dir.`,
+        `the directory ${directory} is in use by ${user}. Stop that process, or give another --dir.`,
       );
     }
     await delay(timers, LOCK_RETRY_MS);
@@ -200,10 +200,10 @@ function announce(
 ): void {
   const hasProxyPort = proxyPortOf(access.list) === 'proxy' && flags.proxyOnly !== true;
   const uses = {
-    clients: hasProxyPort ? 'clients of Redis Cluster' : 'clients',
+    clients: hasProxyPort ? 'Redis Cluster clients' : 'clients',
     proxy: 'other clients',
     sentinel: 'Sentinel clients',
-    http: 'the page',
+    http: 'the dashboard',
     peers: 'members',
     server: 'members',
   };

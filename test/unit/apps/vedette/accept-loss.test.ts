@@ -36,7 +36,7 @@ it.each([
 ])('ends when %s leads in a later term', async (master, last) => {
   const servers = [WAITING, WAITING, FOLLOWING, last];
   expect(await run(servers)).toEqual([
-    `${master} is the master. Members without data copy it.`,
+    `${master} is the master. Members without data will resynchronize from it.`,
     expect.stringMatching(/^Warning: b:6379, c:6379 did not answer/),
   ]);
   expect(servers).toEqual([]);
@@ -51,7 +51,7 @@ it('gives no order if another member serves', async () => {
 
 it('gives no order if the server of a silent member serves', async () => {
   const servers = [WAITING, WAITING];
-  await expect(run(servers, [], 'c:6379')).rejects.toThrow('the server of c:6379 works as master');
+  await expect(run(servers, [], 'c:6379')).rejects.toThrow('the server of c:6379 is running as master');
   expect(servers).toHaveLength(1);
 });
 

@@ -20,5 +20,5 @@ it.each([
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };
   await changes(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName, {});
-  expect(lines.slice(1)).toEqual(warns ? [expect.stringContaining('may lack changes')] : []);
+  expect(lines.slice(1)).toEqual(warns ? [expect.stringContaining('may be incomplete')] : []);
 });

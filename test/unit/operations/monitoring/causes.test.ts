@@ -162,7 +162,7 @@ describe('vedette serve', () => {
     call(world, 'b', 'SET', 'key', 'value');
     world.advance(12_000);
     const text = flat(await statusAt(world, 'b'));
-    expect(text).toContain('The disk of a takes no writes');
+    expect(text).toContain('a cannot write to');
     expect(text).not.toMatch(wrong);
   });
 

@@ -41,8 +41,8 @@ test.each([
   ['a typo for a', OTHER_LIST, 'restart c with --members a,b,c'],
   ['a typo for b', OTHER_LIST, 'restart c with --members a,b,c'],
   ['a short list', OTHER_LIST, 'restart c with --members a,b,c'],
-  ['a list of one', 'A member has a wrong list', 'Restart it with --members a,b,c'],
-  ['a full disk', FULL_DISK, 'Free or repair it'],
+  ['a list of one', 'A member has the wrong member list', 'Restart it with --members a,b,c'],
+  ['a full disk', FULL_DISK, 'Free up space or repair the disk'],
   ['no link to b', 'The network between b and c is failing', 'Check the network'],
 ] as const)('%s at c and a dead master are two causes', async (fault, title, step) => {
   const world = after(formed(), FAULTS[fault], (each) => each.kill('a'));

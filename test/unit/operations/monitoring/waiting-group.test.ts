@@ -75,8 +75,8 @@ test('a group whose replicas have the priority 0 names that, and no lost writes'
 });
 
 test.each([
-  ['durable-group.json', 'A member cannot use its folder', 'goes on by itself'],
-  ['.incr.aof', 'A member cannot read its files', 'Let the user of the member read'],
+  ['durable-group.json', 'A member cannot use its data directory', 'resumes automatically'],
+  ['.incr.aof', 'A member cannot read its files', "Give the member's system user read"],
 ])('a %s that may not be opened is named as a cause of the outage', async (path, title, step) => {
   const world = formed();
   expect(call(world, 'a', 'INCR', 'n')).toBe(1);
