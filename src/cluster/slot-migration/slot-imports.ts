@@ -46,7 +46,7 @@ export class SlotImports {
     private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new ForeignKeys(parts);
-    parts.server.memory.reclaimFromMoves = () => this.noteShortage() || this.mayBufferMovedKey;
+    parts.server.memory.reclaimFromMoves = () => this.forbidsEviction && (this.noteShortage() || this.mayBufferMovedKey);
     parts.server.clientCloseListeners.push((client) => {
       const closed = client.isImportingSlots ? this.of(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
@@ -165,11 +165,15 @@ export class SlotImports {
     }
   }
 
-  /** A key of MIGRATE fills an input buffer before RESTORE can refuse it, which it does only under `vedette serve`. */
+  /** Only under `vedette serve`. Any other target follows its `maxmemory-policy`, as in Redis, so that a full cache can be resharded. */
+  private get forbidsEviction(): boolean {
+    return this.parts.server.administration !== null;
+  }
+
+  /** A key of MIGRATE fills an input buffer before RESTORE can refuse it. */
   private get mayBufferMovedKey(): boolean {
     const { server, context } = this.parts;
-    const isImporting = context.view.importingFrom.size > 0;
-    return isImporting && server.administration !== null && server.memory.fitsWithoutClients;
+    return context.view.importingFrom.size > 0 && server.memory.fitsWithoutClients;
   }
 
   /** Returns whether an import is running. It ends with the turn, because one of its own commands may be about to run. */
@@ -302,7 +306,7 @@ export class SlotImports {
   private problemOf({ client, errorsBefore, dataset, shortage }: SlotImport): string | null {
     const { reply } = client;
     const { memory } = this.parts.server;
-    if (shortage !== null || !memory.isWithinLimit()) return shortage ?? memory.shortageForMove();
+    if (shortage !== null || (this.forbidsEviction && !memory.isWithinLimit())) return shortage ?? memory.shortageForMove();
     if (reply.errorCount !== errorsBefore) return `a command was refused: ${reply.lastError}`;
     const isSame = this.parts.server.keyspace.databases[0].table === dataset;
     return isSame ? null : 'the dataset was emptied or replaced';

@@ -1,14 +1,21 @@
 /** A move of whole slots to a master that is short of memory. */
 import { expect, test } from 'vitest';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
+import type { Administration } from '../../../../src/engine/server/administration.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const SLOT = keySlot('{b}');
 const KEYS = 200;
 const VALUE_BYTES = 10_000;
+const PASSIVE_MEMBER: Administration = {
+  isOpenToClients: true,
+  intercept: () => false,
+  hides: () => false,
+  acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
+};
 
 /** m1 and m2 have equally many data. @param room the free memory of m2 as a multiple of those */
-function filled(policy: string, room: number): ClusterWorld {
+function filled(policy: string, room: number, isServed = true): ClusterWorld {
   const cluster = ClusterWorld.of(3, 1, [`maxmemory-policy ${policy}`, 'repl-backlog-size 16kb']);
   const fill = `for i = 1, ${KEYS} do redis.call('SET', KEYS[1] .. i, string.rep('x', ${VALUE_BYTES}), 'EX', 9999) end`;
   cluster.call('m1', 'EVAL', fill, 1, '{b}');
@@ -21,6 +28,7 @@ function filled(policy: string, room: number): ClusterWorld {
     'maxmemory',
     cluster.service('m2').server.memory.read() + room * KEYS * VALUE_BYTES,
   );
+  if (isServed) cluster.service('m2').server.administration = PASSIVE_MEMBER;
   return cluster;
 }
 
@@ -32,8 +40,16 @@ function migrate(cluster: ClusterWorld): { readonly state: string; readonly mess
 const sizesOf = (cluster: ClusterWorld): unknown[] =>
   ['m1', 'm2', 'r2-1'].map((name) => cluster.call(name, 'DBSIZE'));
 
+test('a manually configured cache evicts keys to complete it', () => {
+  const cluster = filled('allkeys-lru', 0.5, false);
+  const move = migrate(cluster);
+  cluster.advance(1000);
+  expect(move.state).toBe('success');
+  expect(cluster.call('m2', 'DBSIZE')).toBeLessThan(2 * KEYS);
+});
+
 test.each(['volatile-lru', 'allkeys-random', 'noeviction'])(
-  'with %s it is undone, and costs the target neither a key nor a write',
+  'under vedette serve with %s it is undone, and costs the target neither a key nor a write',
   (policy) => {
     const cluster = filled(policy, 0.5);
     const move = migrate(cluster);
