@@ -96,6 +96,19 @@ test(
   },
 );
 
+test('a machine without power does not delay each step, and no status calls it running', LIMIT, async () => {
+  const world = formed({ ...THREE, shardCount: 2, downAfterMs: 3000, watchesMachines: true });
+  world.losePower('c');
+  world.advance(5000);
+  // As with "No route to host", the tool's connections fail immediately.
+  const stopRejecting = world.virtualWorld.network.reject([`operator-${Math.round(world.nowMs)}`], 'c');
+  expect(await status(world)).not.toContain('is running');
+ stopRejecting();
+  const startMs = world.nowMs;
+  expect(await change(world, { shards: 1 })).toContain('The group has 1 shard');
+  expect(world.nowMs - startMs).toBeLessThan(15_000);
+});
+
 test('data that would not fit stop a resharding before it starts, or else at the target', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 1, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '16mb');

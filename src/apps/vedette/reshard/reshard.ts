@@ -15,6 +15,7 @@ import type { Report } from '../../../member/model/report.js';
 import { ClusterCommandLine } from '../../vedette-cli/cluster/command-line.js';
 import { runClusterManager } from '../../vedette-cli/cluster/program.js';
 import type { MemberAccess } from '../serve/member-access.js';
+import { namesKnownTo } from '../serve/roster.js';
 import { rebalanceCluster } from './cluster-rebalance.js';
 import type { ReshardContext, RolloutPhase } from './context.js';
 import { expectRolledOut } from './goals.js';
@@ -87,6 +88,7 @@ export async function reshard(
 class Session implements ReshardContext {
   readonly platform: MemberAccess['machine'];
   readonly masters: ShardMasters;
+ private silent: readonly MemberName[] = [];
 
   constructor(
     private readonly access: MemberAccess,
@@ -105,7 +107,11 @@ class Session implements ReshardContext {
   async readReports(): Promise<readonly Report[]> {
     for (const name of this.names) {
       try {
-        const reports = await this.access.askAll(name);
+        const reports = await this.access.askAll(name, this.silent);
+        const known = namesKnownTo(reports[0]);
+        const missing = known.filter((other) => !reports.some((report) => report.name === other));
+        // A member in a minority may be the one that is cut off.
+        this.silent = 2 * missing.length < known.length ? missing : [];
         this.names = [...new Set([...reports.map((report) => report.name), ...this.names])];
         return reports;
       } catch (error) {

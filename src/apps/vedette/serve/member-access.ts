@@ -79,10 +79,15 @@ export class MemberAccess {
     );
   }
 
-  /** The report of a member, and those of the others that it knows and that answer. @throws ServeError */
-  async askAll(name: MemberName): Promise<Report[]> {
+  /**
+   * The report of a member, and those of the others that it knows and that answer.
+   * @param silent these are asked only if that member reaches them, because a dead machine costs a whole timeout
+   * @throws ServeError
+   */
+  async askAll(name: MemberName, silent: readonly MemberName[] = []): Promise<Report[]> {
     const first = await this.ask(name);
-    const others = namesKnownTo(first).filter((other) => other !== first.name);
+    const mayAnswer = (other: MemberName): boolean => !silent.includes(other) || first.reachedRuns?.some((run) => run.name === other) !== false;
+    const others = namesKnownTo(first).filter((other) => other !== first.name && mayAnswer(other));
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];

@@ -135,7 +135,11 @@ function isLinked(id: string, answers: readonly Answer[], sinceMs: number): bool
   const replicas = answers.filter(({ cluster }) => cluster!.myself.masterId === id);
   const isLost =
     replicas.length > 0 && replicas.every(({ info }) => info.get('master_link_status') === 'down');
-  return witness?.cluster!.nodes.get(id)!.isConnected === true && !isLost;
+  const line = witness?.cluster!.nodes.get(id);
+  // With shard elections other shards ping a node rarely, so their links outlast its machine.
+  const master = answers.find(({ cluster }) => cluster!.myself.id === line?.masterId);
+  const isSuspected = master?.cluster!.suspects.some((suspect) => suspect.id === id) === true;
+  return line?.isConnected === true && !isLost && !isSuspected;
 }
 
 /** Gives each slot to the claim with the greatest epoch, as the nodes do. Ranges are texts such as `0-5460`. */

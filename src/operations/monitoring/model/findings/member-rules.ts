@@ -20,6 +20,9 @@ import { isLoopback } from './sentinel-file-rules.js';
 import { advice, PASSWORD, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
+/** A master keeps listing the replica on a machine without power, whose address may fail immediately with "No route to host". */
+const DEAD_LINK_SECONDS = 3;
+
 export const MEMBER_RULES: readonly Rule[] = [
   absentMembers,
   silentPorts,
@@ -233,7 +236,7 @@ function isLinkedUnder({ address, problem }: Peer, groups: Scene['groups']): boo
     if (answer === null || answer.atMs < (problem?.sinceMs ?? 0)) return false;
     const line = [...answer.info.values()].find((value) => value.startsWith(start));
     // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
-    const silentSeconds = problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : Infinity;
+    const silentSeconds = problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
     return line !== undefined && (numberIn(fieldsOfValue(line), 'lag') ?? Infinity) + 1 < silentSeconds;
   });
 }
