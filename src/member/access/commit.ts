@@ -4,6 +4,7 @@
  * A shard has the change when all its members have stored and applied it. If one is missing, most must have, and then one of them must
  * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
  */
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { ShardView } from '../decisions/leadership.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
@@ -30,7 +31,11 @@ export class Commit {
     // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
     const isAwaited = groupView.all.some(({ name }) => !this.holders.has(name));
     if (isAwaited && nowMs - this.beganMs < PEER_TIMEOUT_MS) return null;
-    const lacking = groupView.shards.filter((shard) => !this.hasChange(shard)).map(({ members }) => members);
+    const confirmed = groupView.shards.filter((shard) => this.hasChange(shard));
+    const ownedSlots = confirmed.reduce((sum, { master }) => sum + (master?.server?.node?.slots ?? 0), 0);
+    // A shard that is being added or removed may have no master. It has no data, and gets none while its members are unreachable.
+    if (ownedSlots === SLOT_COUNT) return [];
+    const lacking = groupView.shards.filter((shard) => !confirmed.includes(shard)).map(({ members }) => members);
     const isHopeless = (quorum: Quorum): boolean =>
       groupView.hasAskedAll &&
       quorum.filter((name) => this.holders.has(name) || groupView.reportOf(name) !== undefined).length <
