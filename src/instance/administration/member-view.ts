@@ -108,7 +108,7 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. Only the clock's correction and a waiting rewrite cause a notice. */
+  /** INFO does not have these. Only the clock's correction and work that needs a turn cause a notice. */
   private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
@@ -119,6 +119,7 @@ export class MemberView {
       leads_by_order: this.replication.group.wasOrdered,
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       aof_rewrite_waiting: this.isRewriteWaiting,
+      full_sync_needed: this.replication.fullSync.isNeededByMember,
       usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
     };
   }
@@ -146,6 +147,7 @@ export class MemberView {
       status.loading === null,
       status.aofRewriteInProgress || status.aofRewriteScheduled,
       this.isRewriteWaiting,
+      this.replication.fullSync.isNeededByMember,
       status.aofLastWriteOk,
       role?.link.host,
       role?.link.port,

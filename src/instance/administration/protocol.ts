@@ -10,6 +10,7 @@
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER REWRITES defer|allow` lets the servers of one machine take turns with automatic rewrites of the AOF.
+ * - `MEMBER SNAPSHOTS defer|allow` does the same for the full resynchronizations that they serve.
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';

@@ -68,6 +68,7 @@ export class ServedServer implements Administration {
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
   private mayRewrite = true;
+ private maySendSnapshot = true;
   private digest = '';
   private position: Position | undefined;
   private readonly channel = new MemberChannel();
@@ -133,6 +134,13 @@ export class ServedServer implements Administration {
     if (this.mayRewrite || steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
     this.view.rewriteDeferredAtMs = steadyNowMs;
     return true;
+  }
+
+  /** A master that lacks replicas takes no writes, so it does not wait. */
+  defersFullSync(): boolean {
+    const { group } = this.replication;
+    if (this.maySendSnapshot || this.server.steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
+    return group.isLeading && group.connectedMembers >= group.acknowledgements;
   }
 
   roleChanged(): void {
@@ -204,6 +212,11 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
     if (request.isWord(1, 'rewrites')) {
       this.mayRewrite = !request.isWord(2, 'defer');
+      return reply.ok();
+    }
+    if (request.isWord(1, 'snapshots')) {
+      this.maySendSnapshot = !request.isWord(2, 'defer');
+      this.replication.fullSync.requestCheck();
       return reply.ok();
     }
     if (request.isWord(1, 'silent')) {

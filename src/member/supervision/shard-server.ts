@@ -17,9 +17,14 @@ import { Repair } from '../repair/repair.js';
 import { ELECTION_MS, FAILBACK_DELAY_MS, FAILOVER_MARGIN_MS, RETRY_MS } from '../times.js';
 import { Supervisor, type SupervisorContext } from './supervisor.js';
 
+/** `copy`: receiving a shard for the first time. `snapshot`: serving a full resynchronization. */
+export const HEAVY_WORK = ['copy', 'snapshot', 'rewrite'] as const;
+type HeavyWork = (typeof HEAVY_WORK)[number];
+
 export class ShardServer implements NodePlacement {
   readonly supervisor: Supervisor;
-  hasCopyTurn = false;
+  /** The heavy work for which this server has its machine's turn. */
+  turns: readonly HeavyWork[] = [];
   /** With the names of servers. */
   notes: readonly Note[] = [];
   /** The shard has had no master for longer than a failover takes. */
@@ -81,15 +86,17 @@ export class ShardServer implements NodePlacement {
   }
 
   /** The server waits for its first copy of the shard, or is receiving a full one. */
-  get needsCopyTurn(): boolean {
+  private get needsCopyTurn(): boolean {
     const { server } = this.supervisor;
     const isRecent = this.member.schedule.monotonicMs() - this.askedToCopyAtMs < RETRY_MS;
     const view = server?.view ?? null;
-    if (view === null) return this.hasCopyTurn && server?.isRunning === true;
+    if (view === null) return this.turns.includes('copy') && server?.isRunning === true;
     return !view.shared.counts && (isRecent || view.info.get('master_sync_in_progress') === '1');
   }
 
-  get needsRewriteTurn(): boolean {
+  needsTurn(work: HeavyWork): boolean {
+ if (work === 'copy') return this.needsCopyTurn;
+ if (work === 'snapshot') return this.hasFlag('full_sync_needed');
     return this.hasFlag('aof_rewrite_waiting') || this.hasFlag('aof_rewrite_in_progress');
   }
 
@@ -104,7 +111,7 @@ export class ShardServer implements NodePlacement {
   /** A master that lacks replicas takes no writes, so its shard does not wait. */
   mayCopy(master: Report): boolean {
     this.askedToCopyAtMs = this.member.schedule.monotonicMs();
-    return this.hasCopyTurn || !isOwner(master) || master.server?.counts !== true;
+    return this.turns.includes('copy') || !isOwner(master) || master.server?.counts !== true;
   }
 
   reconcile(groupView: GroupView, server: ServerProcess): Note[] {
@@ -120,7 +127,7 @@ export class ShardServer implements NodePlacement {
   }
 
   /** @throws the system's error */
-  supervise(groupView: GroupView, { memoryDivisor }: NamedShard, hasRewriteTurn: boolean): void {
+  supervise(groupView: GroupView, { memoryDivisor }: NamedShard): void {
     const { supervisor } = this;
     const { context } = supervisor;
     const { settings } = context;
@@ -132,7 +139,9 @@ export class ShardServer implements NodePlacement {
       return context.onChange();
     }
     supervisor.server?.ensure('memory', ['CONFIG', 'SET', 'memory-limit-divisor', String(memoryDivisor)]);
-    supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', hasRewriteTurn ? 'allow' : 'defer']);
+    const permission = (work: HeavyWork): string => (this.turns.includes(work) ? 'allow' : 'defer');
+    supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', permission('rewrite')]);
+    supervisor.server?.ensure('snapshots', [MEMBER_COMMAND, 'SNAPSHOTS', permission('snapshot')]);
     supervisor.reconcile(groupView);
     if (supervisor.readiness.isReady) this.failure = undefined;
     this.notes =

@@ -21,7 +21,7 @@ import type { Group } from '../model/report.js';
 import { projectionIn } from '../model/server-reports.js';
 import { HEAVY_WORK_TURN_MS } from '../times.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
-import { ShardServer } from './shard-server.js';
+import { HEAVY_WORK, ShardServer } from './shard-server.js';
 import type { Supervisor } from './supervisor.js';
 import { Turn } from './turn.js';
 
@@ -32,8 +32,7 @@ export class ShardServers extends Servers {
   /** One for each shard in the member's state, by its number. */
   private readonly servers = new Map<number, ShardServer>();
   private readonly removals = new Map<ShardServer, 'stopping' | 'deleted' | 'kept'>();
-  private readonly copyTurn = new Turn<ShardServer>(HEAVY_WORK_TURN_MS);
-  private readonly rewriteTurn = new Turn<ShardServer>(HEAVY_WORK_TURN_MS);
+  private readonly turns = HEAVY_WORK.map((work) => ({ work, turn: new Turn<ShardServer>(HEAVY_WORK_TURN_MS) }));
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -87,22 +86,15 @@ export class ShardServers extends Servers {
     this.openServers();
     const problems = this.noteFailure(() => this.followLayout(layout));
 
-    const { placed, copyTurn, rewriteTurn } = this;
+    const { placed, turns } = this;
     const servers = placed.map(({ server }) => server);
-    copyTurn.update(
-      servers.filter(({ needsCopyTurn }) => needsCopyTurn),
-      schedule.monotonicMs(),
-    );
-    rewriteTurn.update(
-      servers.filter(({ needsRewriteTurn }) => needsRewriteTurn),
-      schedule.monotonicMs(),
-    );
+    for (const { work, turn } of turns) turn.update(servers.filter((server) => server.needsTurn(work)), schedule.monotonicMs());
     const notes = placed.flatMap(({ server, shard }) => {
       const view = views.of(server.supervisor.name);
       if (view === undefined) return [];
-      server.hasCopyTurn = copyTurn.holder === server;
+      server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
       return [
-        ...this.noteFailure(() => server.supervise(view, shard, rewriteTurn.holder === server)),
+        ...this.noteFailure(() => server.supervise(view, shard)),
         ...server.memberNotes,
       ];
     });

@@ -106,9 +106,20 @@ export class FullSync {
     const toSockets =
       (values['repl-diskless-sync'] || !isForFile) && group.every(({ options }) => options.supportsEof);
     if (toSockets && values['repl-diskless-sync'] && this.isPostponed(group)) return;
+    const isForMembers = [...waiting.keys()].every(({ options }) => options.memberId !== null);
+ if (isForMembers && this.context.server.administration?.defersFullSync?.() === true) return;
     this.delay?.cancel();
     this.delay = null;
     this.begin(group, plan, toSockets);
+  }
+
+  /** A replica of the durable group waits for a snapshot, or is receiving one. */
+  get isNeededByMember(): boolean {
+    return this.context.replicas.list.some(({ options, isOnline }) => options.memberId !== null && !isOnline);
+  }
+
+  requestCheck(): void {
+    this.context.requestCheck();
   }
 
   /** Disconnects replicas that have received nothing of their snapshot for `repl-timeout` seconds. */

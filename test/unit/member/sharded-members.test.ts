@@ -4,9 +4,10 @@ import { copyFolder } from '../../../src/apps/simulator/serve/mistakes.js';
 import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
+import { shortName } from '../../../src/member/model/member-list.js';
 import { call, formed, LIMIT_MS, restart } from '../../support/served-calls.js';
 import {
-  callShard,
+  callShard, changeLayout,
   FOUR_SHARDS,
   layoutAt,
   QUARTER_KEYS,
@@ -86,6 +87,25 @@ test('a shard whose servers keep exiting stops neither its members, nor other sh
   expect(callShard(world, 'b', 1, 'AUTH', 'app', 'word')).toBe('OK');
 });
 
+test('a new shard that has no master yet does not hold up a change of users', () => {
+  const world = formed({ ...TWO_SHARDS, shardCount: 1 });
+  world.losePower('c');
+  expect(changeLayout(world, 'a', 2)).toBeNull();
+  world.advance(3000);
+  expect(call(world, 'b', 'ACL', 'SETUSER', 'app', 'on')).toBe('OK');
+});
+
+test('a change of users reaches the other shards while one has lost most of its machines', () => {
+  const all = [...'abcdef'];
+  const world = formed({ ...TWO_SHARDS, members: all });
+  const [[survivor, ...lost], others] = layoutAt(world, 'a').shards.map((shard) => shard.members.map(shortName));
+  for (const host of lost) world.losePower(host);
+  world.advance(5000);
+  // Those machines may only be cut off, and then still serve their shard with the former users.
+  expect(call(world, survivor, 'ACL', 'SETUSER', 'app', 'on', '>word')).toBe('INCOMPLETE');
+  for (const host of others) expect(callShard(world, host, 2, 'AUTH', 'app', 'word')).toBe('OK');
+});
+
 test('concurrent changes of one user at several servers all stay, also while a machine is down', () => {
   const world = formed(TWO_SHARDS);
   whileWriting(world, 'b', () => world.losePower('a'));
@@ -132,6 +152,24 @@ test('the servers of a machine rewrite their logs one after the other', () => {
   world.advance(500);
   expect(begun()).toBe(1);
   world.until(() => begun() === 4, LIMIT_MS);
+});
+
+test('the masters of a machine serve full resynchronizations one after the other', () => {
+  const world = formed({ ...FOUR_SHARDS, directives: ['rdb-key-save-delay 100000'] });
+  for (const key of QUARTER_KEYS) call(world, 'a', 'MSET', ...SHARDS.flatMap((index) => [key + index, 'x']));
+  const shardsLedBy = (host: string): number[] => SHARDS.filter((shard) => world.mastersOf(shard).includes(host));
+  const host = members.find((each) => shardsLedBy(each).length === 2)!;
+  const masters = shardsLedBy(host).map((shard) => world.serverOf(host, shard)!.replication);
+  for (const shard of shardsLedBy(host))
+    world.serverOf(members.find((each) => each !== host)!, shard)!.replication.role!.requestSnapshot();
+  const states = new Set<string>();
+  world.until(() => {
+    const sessions = masters.flatMap(({ replicas }) => replicas.list).filter(({ isOnline }) => !isOnline);
+    states.add(sessions.map(({ state }) => state.kind).sort().join());
+    return states.size > 1 && sessions.length === 0;
+  }, LIMIT_MS);
+  expect(states).toContain('snapshot,waiting');
+  expect(states).not.toContain('snapshot,snapshot');
 });
 
 test('a member with a new disk copies its shards one after the other, and its former nodes are forgotten', () => {
