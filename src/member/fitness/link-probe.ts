@@ -15,6 +15,7 @@ import {
   LINK_RECONNECT_MS,
   LINK_STALL_MS,
 } from '../times.js';
+import { CapacityProbe } from './capacity-probe.js';
 import { LinkHistory } from './link-history.js';
 import { ThroughputBaseline } from './throughput-baseline.js';
 
@@ -37,6 +38,8 @@ export class LinkProbe {
   /** There are several while a probe is late, because TCP backs off, and a firewall may have forgotten the first one. */
   private connections: ClientConnection[] = [];
   private readonly baseline = new ThroughputBaseline();
+  private readonly capacity: CapacityProbe;
+  private hasHeavyTraffic = false;
   private timer: Timer | null = null;
   /** When the unanswered probe was first sent; null between probes. */
   private sentAtMs: number | null = null;
@@ -52,7 +55,9 @@ export class LinkProbe {
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     private readonly owner: LinkProbeOwner,
-  ) {}
+  ) {
+    this.capacity = new CapacityProbe(platform.clock, () => owner.connect());
+  }
 
   /** The server answers short probes while a padded one is late. */
   get passesShortProbes(): boolean {
@@ -69,6 +74,7 @@ export class LinkProbe {
     this.wasConnected = open !== undefined;
     this.after(this.history.roundTripMs + LINK_STALL_MS / 2, () => {
       this.overdueAtMs = this.nowMs;
+      if (this.hasHeavyTraffic) this.capacity.send();
       this.after(LINK_LATE_MS, () => this.onLate());
     });
     this.wasPadded = isPadded;
@@ -92,6 +98,7 @@ export class LinkProbe {
 
   close(): void {
     this.timer?.cancel();
+    this.capacity.close();
     for (const connection of this.connections) connection.close();
   }
 
@@ -151,7 +158,9 @@ export class LinkProbe {
       isOverdue &&
       wasConnected &&
       Number(loadedAgoMs) > elapsedMs &&
-      !this.baseline.mayCongest(nowMs, bytesPerSecond);
+      (this.capacity.hasFoundCapacity(this.overdueAtMs) || !this.baseline.mayCongest(nowMs, bytesPerSecond));
+    this.hasHeavyTraffic = bytesPerSecond > 0;
+    this.capacity.add(elapsedMs);
     this.baseline.add(nowMs, isOverdue ? 0 : bytesPerSecond);
     if (wasConnected) this.history.add(nowMs, elapsedMs, isStall);
     this.isServerIdle = isIdle !== 0;

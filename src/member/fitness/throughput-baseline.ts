@@ -1,7 +1,7 @@
 /**
- * Tells packet loss from congestion while a server has heavy traffic. Pure.
+ * Tells a faulty link from a congested one while a server has heavy traffic. Pure.
  *
- * Both stall probes, but a congested link keeps its throughput, and a lossy one falls far below what it has carried without stalls.
+ * Both stall probes, but a congested link keeps its throughput, and a flapping or lossy one falls far below what it has carried without stalls.
  */
 import { LINK_WINDOW_MS } from '../times.js';
 

@@ -6,9 +6,11 @@ import { UnorderedCampaign } from '../../../src/failover/durable/policies/unorde
 import { LinkProbes } from '../../../src/instance/administration/link-probes.js';
 import { Links } from '../../../src/member/decisions/links.js';
 import { Detours } from '../../../src/member/detours/detours.js';
+import { CapacityProbe } from '../../../src/member/fitness/capacity-probe.js';
 import { FitnessController } from '../../../src/member/fitness/fitness-controller.js';
 import { LinkHistory } from '../../../src/member/fitness/link-history.js';
 import { LinkProbe } from '../../../src/member/fitness/link-probe.js';
+import { ThroughputBaseline } from '../../../src/member/fitness/throughput-baseline.js';
 import { DEFAULT_TIMES } from '../../support/silent-machines.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter, wrapGetter } from './patch.js';
@@ -53,6 +55,26 @@ testMutations([
     name: 'a server does not tell that its own load has delayed a probe',
     apply: () => patchGetter(LinkProbes, 'isLoaded', () => false),
     plan: trial('load that resembles packet loss'),
+    rules: ['harmless-load'],
+  },
+  {
+    name: 'heavy traffic excuses stalls on a link with spare capacity',
+    apply: () => patch(CapacityProbe, 'send', () => () => undefined),
+    plan: trial('heavy traffic over a lossy link'),
+    timings: 3,
+    rules: ['sound-master'],
+  },
+  {
+    name: 'heavy traffic excuses stalls although the throughput has fallen',
+    apply: () => patch(ThroughputBaseline, 'add', () => () => undefined),
+    plan: trial('flapping link under heavy traffic'),
+    timings: 3,
+    rules: ['sound-master'],
+  },
+  {
+    name: 'heavy traffic excuses no stall',
+    apply: () => patch(ThroughputBaseline, 'mayCongest', () => () => false),
+    plan: trial('congested link'),
     rules: ['harmless-load'],
   },
   {

@@ -31,25 +31,6 @@ test('a witness helps to replace a lossy master, and the note ends after the rep
   expect(counter.problem).toBeNull();
 });
 
-test('under large values a lossy master is replaced once its throughput has fallen', () => {
-  const world = formed(GROUP);
-  const ask = connect(world, 'a', 6379, LIMIT_MS);
-  ask('AUTH', PASSWORD);
-  ask('SET', 'large', 'x'.repeat(200_000));
-  const readEvery = (pauseMs: number, forMs: number): void => {
-    for (const endMs = world.nowMs + forMs; world.nowMs < endMs && world.masters.includes('a');) {
-      ask('GET', 'large');
-      world.advance(pauseMs);
-    }
-  };
-  readEvery(50, 6000);
-  impairLink(world, 'a', 'packet loss');
-  readEvery(50, 20_000);
-  expect(world.masters).toEqual(['a']);
-  readEvery(200, 30_000);
-  expect(world.masters).not.toContain('a');
-});
-
 test('the master stays if large packets are dropped everywhere', () => {
   const world = formed(GROUP);
   const counter = new Counter(world, 'a', 6379, 200);

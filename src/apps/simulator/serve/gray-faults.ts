@@ -52,10 +52,17 @@ export const GRAY_TRIALS = [
   'clock step everywhere',
 ] as const;
 
-export type GrayTrial = (typeof GRAY_TRIALS)[number];
+/** Random plans do not draw these, because their large values exceed the shrunk knobs. */
+const HEAVY_TRAFFIC_TRIALS = [
+  'heavy traffic over a lossy link',
+  'flapping link under heavy traffic',
+  'congested link',
+] as const;
+
+export type GrayTrial = (typeof GRAY_TRIALS | typeof HEAVY_TRAFFIC_TRIALS)[number];
 
 export function isGrayTrial(name: string): name is GrayTrial {
-  return GRAY_TRIALS.some((each) => each === name);
+  return [...GRAY_TRIALS, ...HEAVY_TRAFFIC_TRIALS].some((each) => each === name);
 }
 
 export function impairLink(world: ServedWorld, host: string, name: LinkFaultName): Undo {

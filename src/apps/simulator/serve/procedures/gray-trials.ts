@@ -14,6 +14,8 @@ const TAG = '{b}';
 const AFTERMATH_MS = 15_000;
 /** Longer than a retransmission, and too short for the report of a slow command. */
 const STALL_MS = 300;
+const LARGE_VALUE_BYTES = 500_000;
+const LARGE_READ_INTERVAL_MS = 50;
 const DETOUR_LIMIT_MS = 2000;
 const CLOCK_ERROR_MS = 600_000;
 const LOCK_MS = 300_000;
@@ -52,6 +54,13 @@ class Trial {
         return this.keepMaster(this.replicas.slice(0, 1));
       case 'load that resembles packet loss':
         return this.stallMaster();
+      case 'heavy traffic over a lossy link':
+        return this.loadImpairedMaster('packet loss', 1, 'sound-master');
+      case 'flapping link under heavy traffic':
+        return this.loadImpairedMaster('flapping link', 1 / 4, 'sound-master');
+      case 'congested link':
+        // A queue holds up all packets as a break does, but the throughput stays.
+        return this.loadImpairedMaster('flapping link', 1, 'harmless-load');
       case 'proxy cut off from the master':
         return this.cutOffProxy();
       case 'successor with a wrong clock':
@@ -143,6 +152,36 @@ class Trial {
       world.virtualWorld.process(`${master}/server`)?.stall(STALL_MS);
     }
     if (this.master !== master) scene.violate('harmless-load', `short pauses have replaced ${master}`);
+  }
+
+  /** Under heavy traffic a master with a faulty link is replaced (`sound-master`), and one with a full link is not (`harmless-load`). */
+  private loadImpairedMaster(
+    name: LinkFaultName,
+    throughputShare: number,
+    rule: 'sound-master' | 'harmless-load',
+  ): void {
+    const { world, roster, scene } = this.steps;
+    const { master } = this;
+    const key = `${TAG}large`;
+    this.ask(master, 'SET', key, 'x'.repeat(LARGE_VALUE_BYTES));
+    // Virtual links have no bandwidth, so the reader runs beside the master and sets the throughput itself.
+    const process = world.virtualWorld.createProcess(`reader at ${world.nowMs}`, { host: master });
+    const address = addressOf(parseMemberName(master), 'clients');
+    const reader = new ClientConnection(process, { address, password: roster.password });
+    const read = (): void =>
+      reader.ask(['GET', key], (error) => {
+        if (error !== null) scene.violate('liveness', `a large read fails: ${error.message}`);
+      });
+    const atFullRate = process.timers.every(LARGE_READ_INTERVAL_MS, read);
+    world.advance(SETTLING_MS);
+    atFullRate.cancel();
+    process.timers.every(LARGE_READ_INTERVAL_MS / throughputShare, read);
+    const repair = impairLink(world, master, name);
+    const isReplaced = world.holdsWithin(() => this.isReplaced(master), LINK_FAULTS[name].limitMs);
+    if (isReplaced !== (rule === 'sound-master'))
+      scene.violate(rule, `under heavy traffic ${master} ${isReplaced ? 'is replaced' : 'stays the master'}`);
+    process.exit(0);
+    repair();
   }
 
   /** `detour`: a proxy that reaches any member serves, and executes each command once. */
