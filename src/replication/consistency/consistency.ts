@@ -44,7 +44,7 @@ export class Consistency {
   private running: { readonly check: Check; readonly timer: Timer } | null = null;
   private report: CheckReport | null = null;
   private serial = 0;
-  private schedule: Timer | null = null;
+  private consideredAtMs = 0;
 
   constructor(
     private readonly server: Server,
@@ -64,22 +64,13 @@ export class Consistency {
       // The walk would keep the former dataset in memory.
       if (event === 'given-up') this.cancel();
     });
-    server.closeListeners.push(() => {
-      this.schedule?.cancel();
-      this.cancel();
-    });
+    server.closeListeners.push(() => this.cancel());
   }
 
   start(): void {
-    const { config, platform } = this.server;
     this.lastResult.load();
-    config.follow(['consistency-check-interval'], (values) => {
-      const intervalMs = values['consistency-check-interval'] * 1000;
-      const periodMs = Math.min(SCHEDULE_MS, intervalMs / 2);
-      this.schedule?.cancel();
-      this.schedule =
-        intervalMs === 0 ? null : platform.timers.every(periodMs, () => this.beginIfDue(intervalMs));
-    });
+    this.consideredAtMs = this.server.steadyClock.nowMs();
+    this.server.cronTasks.push(() => this.beginIfDue());
   }
 
   /** Takes a record of the master's stream, without its prefix. */
@@ -126,7 +117,11 @@ export class Consistency {
     return group.hasStarted && group.isLeading && !this.server.shutdown.isInProgress;
   }
 
-  private beginIfDue(intervalMs: number): void {
+  private beginIfDue(): void {
+    const { config, steadyNowMs } = this.server;
+    const intervalMs = config.values['consistency-check-interval'] * 1000;
+    if (intervalMs === 0 || steadyNowMs - this.consideredAtMs < Math.min(SCHEDULE_MS, intervalMs / 2)) return;
+    this.consideredAtMs = steadyNowMs;
     if (!this.isLeading || !this.replication.group.needsPosition) return;
     const { summary } = this.lastResult;
     if (summary === null) return this.begin();

@@ -78,8 +78,6 @@ const COMMANDS = [
 
 /** CONFIG SET itself takes turns of the event loop, which shifts these counters. */
 const COUNTS_TURNS = /\.statistics\.|\.event\.sequence$/;
-/** This periodic timer starts when its directive is set, so its phase differs. Its period is compared. */
-const TIMER_PHASE = /\.consistency\.schedule\.event\.(time|due)Ms$/;
 
 function otherValue(name: string, role: Role): string | null {
   const config = new ServerConfig(new FakeProcess());
@@ -158,7 +156,7 @@ describe.each(Object.keys(ROLES) as Role[])('a %s', (role) => {
       if (WITH_PAST.includes(name)) continue;
       for (const [path, field] of started.fields) {
         const other = changed.fields.get(path);
-        if (!Object.is(field, other) && !COUNTS_TURNS.test(path) && !TIMER_PHASE.test(path))
+        if (!Object.is(field, other) && !COUNTS_TURNS.test(path))
           differences.push(`${name} ${value}: ${path} is ${String(field)} or ${String(other)}`);
       }
     }
