@@ -98,7 +98,8 @@ testMutations([
       );
     },
     plan: withProcedure('one member and back'),
-    rules: ['durable-writes'],
+    // If a report with the former name is sent first, the run ends before a write is lost.
+    rules: ['durable-writes', 'named-master'],
   },
   {
     name: 'five voters acknowledge as three do',
