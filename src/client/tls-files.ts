@@ -50,14 +50,17 @@ const OPTIONS: Readonly<Record<Exclude<TlsSettingsPart, 'private key'>, string>>
 
 const NO_LOG: ChangeLog = { notice: () => undefined, warning: () => undefined };
 
-const ADVICE: TlsAdvice = {
-  'unknown authority': 'Pass the CA certificate with --cacert',
-  'other name': 'Pass one of its names with --sni, or its CA with --cacert',
-  expired: 'Renew it at the server',
-  'no certificate': 'Give one with --cert',
-  refused: 'Check --cert',
-  'plain peer': 'Omit --tls, or use the port on which the server speaks TLS',
-};
+/** @param prefix the start of the options' names */
+export function tlsAdvice(prefix = '--'): TlsAdvice {
+  return {
+    'unknown authority': `Pass the CA certificate with ${prefix}cacert`,
+    'other name': `Pass one of its names with ${prefix}sni, or its CA with ${prefix}cacert`,
+    expired: 'Renew it at the server',
+    'no certificate': `Give one with ${prefix}cert`,
+    refused: `Check ${prefix}cert`,
+    'plain peer': `Omit ${prefix}tls, or use the port on which the server speaks TLS`,
+  };
+}
 
 /**
  * The platform for a program that a person uses, with TLS or without it. Renewed files count from the next connection on.
@@ -70,6 +73,7 @@ export function withTlsFiles(
   files: TlsFiles | null,
   keyOption = '--key',
   log: ChangeLog = NO_LOG,
+  advice = tlsAdvice(),
 ): Platform {
   if (files === null) return { ...platform, network: plainNetwork(platform) };
   const paths = [files.certificateFile, files.keyFile, files.caFile, files.caDirectory].filter(
@@ -86,7 +90,7 @@ export function withTlsFiles(
     get settings() {
       return present();
     },
-    advice: ADVICE,
+    advice,
     examines: true,
   };
   return { ...platform, network: tlsNetwork(platform, options) };

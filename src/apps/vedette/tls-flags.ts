@@ -1,7 +1,7 @@
 /** The TLS options of `vedette discover`. They are those of vedette-cli, except that `--key` is a key of the cluster. */
 import type { Command } from 'commander';
 import { defaultAuthorityFile } from '../vedette-cli/tls-options.js';
-import { withTlsFiles } from '../../client/tls-files.js';
+import { tlsAdvice, withTlsFiles } from '../../client/tls-files.js';
 import type { ChangeLog } from '../../client/watched-files.js';
 import type { Platform } from '../../base/platform/platform.js';
 
@@ -13,6 +13,8 @@ export interface TlsFlags {
   readonly certKey?: string;
   readonly sni?: string;
   readonly insecure?: true;
+  /** The start of these options' names, if a command has two sets of them. */
+  readonly tlsOptionPrefix?: string;
 }
 
 export function addTlsOptions(command: Command): Command {
@@ -44,5 +46,5 @@ export function platformFor(platform: Platform, flags: TlsFlags, log?: ChangeLog
     serverName: flags.sni,
     isUnchecked: flags.insecure,
   };
-  return withTlsFiles(platform, files, '--cert-key', log);
+  return withTlsFiles(platform, files, '--cert-key', log, tlsAdvice(flags.tlsOptionPrefix));
 }

@@ -12,7 +12,7 @@ export type MigrationEvent =
   | { readonly event: 'copying'; readonly keys: number; readonly totalKeys: number; readonly bytes: number }
   | { readonly event: 'copied'; readonly keys: number; readonly bytes: number; readonly durationMs: number }
   | { readonly event: 'following'; readonly lagBytes: number; readonly lagMs: number }
-  | { readonly event: 'verifying'; readonly keys: number };
+  | { readonly event: 'verifying'; readonly keys: number; readonly targetKeys?: number };
 
 export interface TargetContext {
   readonly platform: Platform;

@@ -81,12 +81,15 @@ class Verifier {
       result.keys += keys.length;
       this.context.onEvent({ event: 'verifying', keys: result.keys });
     }
+    let targetKeys = 0;
     for await (const { database, keys } of target.pages('names')) {
       const replies = await source.ask(database, keys, 'EXISTS');
       await this.suspect(
         database,
         keys.filter((_, index) => replies[index][0] === '0'),
       );
+      targetKeys += keys.length;
+      this.context.onEvent({ event: 'verifying', keys: result.keys, targetKeys });
     }
     await this.compareLibraries();
   }
@@ -119,6 +122,8 @@ class Verifier {
     const keys = [...this.suspects];
     this.suspects.clear();
     const firstDumps = await source.dump(database, keys);
+    // Once the list of names is full, the verdict is certain, and only the count is at stake.
+    const rounds = this.result.differenceCount < MOST_NAMED_DIFFERENCES ? RECHECKS : 1;
     let open = keys.map((key, index) => ({ key, before: firstDumps[index], hasChanged: false }));
     for (let round = 1; open.length > 0; round++) {
       if (this.isFollowed) await delay(this.context.platform.timers, (round - 1) * RECHECK_PAUSE_MS);
@@ -129,7 +134,8 @@ class Verifier {
         const kind = this.compare(wanted[index], found[index]);
         if (kind === null || this.compare(before, found[index]) === null) return [];
         const hasChanged = hadChanged || this.compare(before, wanted[index]) !== null;
-        if (round < RECHECKS) return { key, before: wanted[index], hasChanged };
+        if (round < rounds || (hasChanged && round < RECHECKS))
+          return { key, before: wanted[index], hasChanged };
         if (hasChanged && this.isFollowed) this.result.changing.push({ database, key });
         else this.report({ database, key, kind });
         return [];

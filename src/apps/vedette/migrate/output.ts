@@ -47,7 +47,9 @@ function textOf(event: MigrationEvent): string {
     case 'following':
       return `Following: the target lags by ${formatBytes(event.lagBytes)}, ${formatDuration(event.lagMs)}.`;
     case 'verifying':
-      return `Verifying: ${counted(event.keys, 'key')}.`;
+      return event.targetKeys === undefined
+        ? `Verifying: ${counted(event.keys, 'key')}.`
+        : `Searching the target for extra keys: ${event.targetKeys} checked.`;
   }
 }
 

@@ -74,6 +74,7 @@ export function openSource(
     certKey: flags.sourceCertKey,
     sni: flags.sourceSni,
     insecure: flags.sourceInsecure,
+    tlsOptionPrefix: '--source-',
   };
   return openSide(platform, given, own, record, onWarning);
 }

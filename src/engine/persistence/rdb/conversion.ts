@@ -68,6 +68,7 @@ export class Conversion {
   constructor(
     private readonly versions: readonly number[],
     private readonly refuse: (reason: string) => never,
+    private readonly readerName = 'the target',
   ) {
     const version = versions.includes(NEWEST_CLASSIC_VERSION) ? NEWEST_CLASSIC_VERSION : DEFAULT_RDB_VERSION;
     this.encoder = new DumpEncoder({ version, compression: false });
@@ -89,7 +90,7 @@ export class Conversion {
       const extension = extensionOf(value);
       if (extension !== null && !this.versions.some((version) => holds(version, extension))) {
         const key = { databaseIndex: entry.database, key: entry.keyText, extension };
-        this.refuse(cannotHold(key, 'the target'));
+        this.refuse(cannotHold(key, this.readerName));
       }
       if (value.isEmptied) return;
       const type = typeOf(value);

@@ -78,9 +78,10 @@ export class Needs {
     versions: readonly number[],
     private readonly isCluster: boolean,
     nowMs: number,
+    targetName?: string,
   ) {
     this.lifetimes = new Lifetimes(nowMs);
-    this.conversion = new Conversion(versions, unfit);
+    this.conversion = new Conversion(versions, unfit, targetName);
   }
 
   add(entry: RawEntry): void {

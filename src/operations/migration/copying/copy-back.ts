@@ -22,7 +22,7 @@ export async function checkCopyBack(
 ): Promise<void> {
   const nowMs = platform.clock.nowMs();
   const { masters, isCluster } = await source.shards();
-  const needs = new Needs(versionsOf(masters), isCluster, nowMs);
+  const needs = new Needs(versionsOf(masters), isCluster, nowMs, 'the source');
   const parts = shards.masters.map((master) => ({
     name: target.name,
     slots: null,
@@ -62,7 +62,7 @@ export function copyBack(
     for (const writer of writers) await writer.unblockClients();
     for (const sink of sinks) await sink.send(encodeCommands([['FLUSHALL', 'ASYNC']]));
     await masters.each((master) => untilFreed(platform, master));
-    const conversion = new Conversion(versionsOf(masters.all), refuse);
+    const conversion = new Conversion(versionsOf(masters.all), refuse, 'the source');
     for (const [shard, master] of state.shards.masters.entries())
       await copySnapshot(
         snapshotOf(target, master),
