@@ -229,15 +229,16 @@ async function loseMachine(group, hasAllMasters) {
   return result;
 }
 
-const tables = Object.fromEntries(options.parts.map((part) => [part, []]));
 await using(NamespacedMembers.open(options.port, THREE), async (members) => {
   for (const shards of options.shards) {
     const group = new Group(members, shards);
     await group.start(...THREE);
     for (const part of options.parts)
-      for (const row of await PARTS[part](group)) tables[part].push({ shards, ...row, load: loadavg()[0] });
+      printTable(
+        part,
+        (await PARTS[part](group)).map((row) => ({ shards, ...row, load: loadavg()[0] })),
+      );
     await Promise.all(THREE.map((number) => members.stop(number)));
     for (const number of THREE) rmSync(members.folderOf(number), { recursive: true });
   }
 });
-for (const [part, rows] of Object.entries(tables)) printTable(part, rows);
