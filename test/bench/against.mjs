@@ -1,8 +1,10 @@
 /**
- * Compares the CPU time of a few real loads with that of another commit, and names those that have become dearer.
+ * Compares the CPU time of a few real loads with that of another commit, and names the regressions.
  * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
  *
- *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6]
+ *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--slowdown PERCENT]
+ *
+ * `--slowdown` tests the comparison itself: the checkout does that much extra work, which is not counted as work.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
@@ -10,7 +12,7 @@ import { join } from 'node:path';
 import { pidsFrom } from '../support/served-members.mjs';
 import { buildCheckout, buildCommit, findCommit, UsageError } from '../support/builds.mjs';
 import { LOADS } from './against/loads.mjs';
-import { measure } from './against/rounds.mjs';
+import { measure, ratiosOf } from './against/rounds.mjs';
 import { compare, LEAST_ROUNDS } from './against/verdict.mjs';
 import { endedChildrenCpuNs, median, printTable, readOptions } from './support/harness.mjs';
 
@@ -18,19 +20,21 @@ async function readArguments() {
   const names = LOADS.map(({ name }) => name);
   let options;
   try {
-    options = readOptions({ loads: names, rounds: LEAST_ROUNDS });
+    options = readOptions({ loads: names, rounds: LEAST_ROUNDS, 'max-rounds': 24, slowdown: 0 });
   } catch (cause) {
     throw new UsageError(cause.message, { cause });
   }
-  const { loads, rounds, positionals } = options;
+  const { loads, rounds, 'max-rounds': maxRounds, slowdown, positionals } = options;
   const unknown = loads.find((name) => !names.includes(name));
   if (unknown !== undefined)
     throw new UsageError(`There is no load "${unknown}". The loads are ${names.join(', ')}.`);
-  if (!Number.isInteger(rounds) || rounds < 1) throw new UsageError('--rounds needs a positive integer.');
+  if (![rounds, maxRounds].every((count) => Number.isInteger(count) && count > 0))
+    throw new UsageError('--rounds and --max-rounds need positive integers.');
+  if (!(slowdown >= 0)) throw new UsageError('--slowdown needs a percentage.');
   if (positionals.length > 1) throw new UsageError('Name one commit. It is compared with the checkout.');
   if (process.platform !== 'linux') throw new UsageError('This needs Linux, whose /proc has the CPU times.');
   const commit = await findCommit(positionals[0]);
-  return { commit, rounds, loads: LOADS.filter(({ name }) => loads.includes(name)) };
+  return { commit, rounds, maxRounds, slowdown, loads: LOADS.filter(({ name }) => loads.includes(name)) };
 }
 
 /** All temporary folders lie in this one. It is removed at the exit, after the processes that still use it have been killed. */
@@ -56,30 +60,40 @@ function report(commit, results) {
   const rows = results.map(({ load, rounds, failure }) => {
     const row = { load: load.name, 'for each': load.unit };
     if (failure !== null) return { ...row, verdict: `${failure.build.name} cannot run it` };
-    const { ratio, spread, verdict } = compare(rounds.map(([thenUs, nowUs]) => thenUs / nowUs));
+    const { ratio, spread, verdict } = compare(ratiosOf(rounds));
     const [thenUs, nowUs] = [0, 1].map((side) => median(rounds, (round) => round[side]));
     const range = spread.map((each) => each.toFixed(2)).join(' to ');
-    return { ...row, [commit]: thenUs, checkout: nowUs, ratio, spread: range, verdict };
+    return {
+      ...row,
+      [commit]: thenUs,
+      checkout: nowUs,
+      ratio,
+      spread: range,
+      rounds: rounds.length,
+      verdict,
+    };
   });
-  printTable(`\nCPU time in microseconds. A ratio below 1 means that the checkout is dearer.`, rows);
+  printTable(`\nCPU time in microseconds. A ratio below 1 means that the checkout is slower.`, rows);
   for (const { load, failure } of results.filter((each) => each.failure !== null))
     console.log(`${failure.build.name} cannot run ${load.name}: ${failure.reason}`);
   const withVerdict = (wanted) => rows.filter(({ verdict }) => verdict === wanted);
-  const dearer = withVerdict('dearer').map(
+  const slower = withVerdict('slower').map(
     ({ load, ratio }) => `${load} by ${Math.round(100 / ratio - 100)}%`,
   );
   const unclear = withVerdict('unclear').map(({ load }) => load);
   const found = rows.some(({ ratio }) => ratio !== undefined) ? 'nothing' : 'no load could be compared';
-  console.log(`Dearer than at ${commit}: ${dearer.join(', ') || found}.`);
-  if (unclear.length > 0) console.log(`To decide the rest, give more --rounds to --loads ${unclear.join()}`);
+  console.log(`Slower than at ${commit}: ${slower.join(', ') || found}.`);
+  if (unclear.length > 0)
+    console.log(`To decide the rest, give a higher --max-rounds to --loads ${unclear.join()}`);
 }
 
 async function main() {
-  const { commit, rounds, loads } = await readArguments();
+  const { commit, rounds, maxRounds, slowdown, loads } = await readArguments();
   const folder = makeFolder();
   console.log(`Building ${commit} and the checkout`);
   const builds = await Promise.all([buildCommit(commit, join(folder, 'commit')), buildCheckout()]);
-  const results = await measure(builds, loads, rounds);
+  builds[1].workFactor = 1 + slowdown / 100;
+  const results = await measure(builds, loads, rounds, maxRounds);
   report(commit, results);
   const { user, system } = process.cpuUsage();
   const cpuSeconds = (user + system) / 1e6 + endedChildrenCpuNs() / 1e9;

@@ -6,6 +6,7 @@ import { cpuNsOf } from '../commands/harness/rounds.mjs';
 import { commandCases } from '../commands/index.mjs';
 import { withPool } from '../support/harness.mjs';
 import { MeasuredGroup } from './measured-group.mjs';
+import { compare, LEAST_ROUNDS } from './verdict.mjs';
 
 /** The builds take turns this often within a load, so that both meet the same noise of the machine. */
 const TURNS = 8;
@@ -79,7 +80,8 @@ async function measureLoad(sides, { open, warmUpCount, count }) {
     const costsUs = new Map(sides.map(({ build }) => [build, 0]));
     for (let turn = 0; turn < TURNS; turn++) {
       await inTurn(turn % 2 === 0 ? sides : sides.toReversed(), async (side) => {
-        const costNs = await cpuNsOf(side.target, () => work.get(side).run(units / TURNS));
+        const turnUnits = Math.round((units / TURNS) * (side.build.workFactor ?? 1));
+        const costNs = await cpuNsOf(side.target, () => work.get(side).run(turnUnits));
         costsUs.set(side.build, costsUs.get(side.build) + costNs / 1000 / units);
       });
     }
@@ -115,16 +117,24 @@ async function addRound(builds, order, results) {
   }
 }
 
+export const ratiosOf = (rounds) => rounds.map(([thenUs, nowUs]) => thenUs / nowUs);
+
 /** Resolves to `{ load, rounds, failure }` for each load. A round has the microseconds of each build. */
-export async function measure(builds, loads, roundCount) {
+export async function measure(builds, loads, minRounds, maxRounds) {
   const results = loads.map((load) => ({ load, rounds: [], failure: null }));
-  for (let round = 1; round <= roundCount; round++) {
-    console.log(`Round ${round} of ${roundCount}`);
+  // Too few rounds for any verdict ask for a quick look, which is not extended.
+  const isUndecided = (rounds) =>
+    minRounds >= LEAST_ROUNDS && rounds.length < maxRounds && compare(ratiosOf(rounds)).verdict === 'unclear';
+  for (let round = 1; ; round++) {
+    const open = results.filter(
+      ({ rounds, failure }) => failure === null && (round <= minRounds || isUndecided(rounds)),
+    );
+    if (open.length === 0) return results;
+    console.log(`Round ${round}: ${open.map(({ load }) => load.name).join(', ')}`);
     const order = round % 2 === 0 ? builds : builds.toReversed();
     for (const at of ['server', 'group']) {
-      const due = results.filter(({ load, failure }) => load.at === at && failure === null);
+      const due = open.filter(({ load }) => load.at === at);
       await addRound(builds, order, due);
     }
   }
-  return results;
 }

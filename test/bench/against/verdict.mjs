@@ -8,7 +8,7 @@ const CHANCE = 0.025;
 /** A smaller change is not worth a search. */
 const LEAST_CHANGE = 1.05;
 /** A spread that allows a greater change does not show that the cost is the same. */
-const HIDDEN_CHANGE = 1.15;
+const HIDDEN_CHANGE = 1.1;
 
 /** @param ratios for each round the former cost divided by the present one */
 export function compare(ratios) {
@@ -20,7 +20,7 @@ export function compare(ratios) {
   if (isWithin(LEAST_CHANGE)(ratio))
     return { ratio, spread, verdict: spread.every(isWithin(HIDDEN_CHANGE)) ? 'same' : 'unclear' };
   const isClear = sorted.length >= LEAST_ROUNDS && (spread[0] > 1 || spread[1] < 1);
-  return { ratio, spread, verdict: isClear ? (ratio < 1 ? 'dearer' : 'cheaper') : 'unclear' };
+  return { ratio, spread, verdict: isClear ? (ratio < 1 ? 'slower' : 'faster') : 'unclear' };
 }
 
 /** The rounds at each end that the sign test leaves out of the confidence interval of the median. */
