@@ -80,7 +80,7 @@ export class Leg {
       head = queue.head;
       this.sender.send();
       if (!queue.hasSettled || !mayContinue()) return;
-      replies.deliverSettled();
+      replies.deliverSettled(queue.sent);
       this.link.reader.lookAtNextReply();
     }
   }

@@ -145,7 +145,7 @@ export class ReplyRouter implements ReplyReader {
     // Tags must not make confirmations more frequent.
     link.receivedBytes -= TAG_BYTES;
     if (queue.hasSettled && queue.head < queue.sent) {
-      this.conversation.replies.deliverSettled();
+      this.conversation.replies.deliverSettled(queue.sent);
       this.isPlain = false;
       if (link.isClosed) return;
     }
@@ -170,7 +170,7 @@ export class ReplyRouter implements ReplyReader {
     // A full server may answer a request of the proxy before it has decided about the connection.
     const mayBeRejection = !this.hasReplied || this.expectsOwnReply();
     this.hasReplied = true;
-    if (queue.hasSettled && queue.head < queue.sent) replies.deliverSettled();
+    if (queue.hasSettled && queue.head < queue.sent) replies.deliverSettled(queue.sent);
     if (link.isClosed) return;
     const isError = isErrorReply(reply);
     if (mayBeRejection && isRejection(reply)) events.onRejected(reply);

@@ -119,7 +119,7 @@ export class Upstream implements LegOwner, SetupOwner {
       return;
     }
     if (this.state.phase === 'tunnel') return this.state.leg.link.writer.flush();
-    if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled();
+    if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled(Infinity);
     if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
     const { phase } = this.state;
     if (phase !== 'closed') noteWaitForServer(this.conversation);
@@ -170,7 +170,7 @@ export class Upstream implements LegOwner, SetupOwner {
     const fail = (end: number): void => {
       const { count, keepsIdentity } = failUpTo(conversation, end, error);
       context.counters.expiredCommands += count;
-      replies.deliverSettled();
+      replies.deliverSettled(Infinity);
       if (!keepsIdentity) this.abandon(NO_IDENTITY);
     };
     this.patience.reset();
@@ -301,7 +301,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (lost !== null && lost.term !== nextTerm && lost.replies.size === 0) this.suspectEnd = lost.sentEnd;
     const keepsIdentity = settleInFlight(conversation, { link: lost, session, nextTerm });
     conversation.replies.settledCursorTag = source.term.cursorTag;
-    conversation.replies.deliverSettled();
+    conversation.replies.deliverSettled(Infinity);
     if (!keepsIdentity) this.abandon(NO_IDENTITY);
   }
 

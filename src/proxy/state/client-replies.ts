@@ -63,11 +63,14 @@ export class ClientReplies {
     this.endStream();
   }
 
-  /** Gives the client the replies that are decided and whose turn has come. */
-  deliverSettled(): void {
+  /**
+   * Gives the client the replies that are decided and whose turn has come.
+   * @param end with a link in use it is `queue.sent`, because the sender must see each command that changes the connection's state
+   */
+  deliverSettled(end: number): void {
     const { queue } = this;
     let hasData = false;
-    while (!queue.isEmpty && this.stream === null) {
+    while (queue.head < end && !queue.isEmpty && this.stream === null) {
       const reply = queue.takeSettled();
       if (reply === undefined) break;
       hasData ||= reply.length > 0 && !isErrorReply(reply);
@@ -93,7 +96,7 @@ export class ClientReplies {
 
   /** The next reply or message is only the start of one. */
   beginStream(): void {
-    this.deliverSettled();
+    this.deliverSettled(this.queue.sent);
     this.stream = { isPassed: false, exec: null, laterPushes: [] };
   }
 

@@ -76,6 +76,21 @@ it.each([
   expect(group.proxy.counters.replyMismatches).toBe(0);
 });
 
+it('a recovered SELECT applies to the next link, although an earlier command is sent again', () => {
+  const group = new ProxiedGroup();
+  const client = group.connect();
+  client.pipeline('WATCH k', 'MULTI');
+  // With its link the transaction loses its WATCH, so its EXEC has no effect and can be repeated.
+  group.connect(MASTER).call('CLIENT KILL TYPE normal');
+  client.call('SET k v');
+  group.network.partitionOneWay([MASTER], ['proxy']);
+  client.send('EXEC', 'INCR n', 'SELECT 1', 'INCRBY n 7');
+  group.world.advance(20);
+  group.world.losePower(MASTER);
+  expect(client.take(4)).toEqual([null, 1, 'OK', 7]);
+  expect(client.call('GET n')).toBe('7');
+});
+
 it('inline, rewritten, blocked and subscribing commands match their tags', () => {
   const group = new ProxiedGroup();
   const client = group.connect();
