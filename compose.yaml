@@ -10,7 +10,7 @@ x-common: &common
     VEDETTE_PASSWORD: ${VEDETTE_PASSWORD:?set it to the password for clients}
   # A member derives maxmemory from this limit. Without one, each would count on the whole machine.
   mem_limit: ${MEMBER_MEMORY:-1g}
-  # A master hands over before it ends.
+  # A master switches over before it exits.
   stop_grace_period: 90s
   healthcheck:
     test: [CMD, node, /opt/vedette/bin/container/health-check, ready]

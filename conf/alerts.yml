@@ -5,7 +5,7 @@ groups:
   - name: vedette
     rules:
       - alert: VedetteDown
-        # The last value counts while `vedette watch` is down, so that its end resolves no alert.
+        # The last value counts while `vedette watch` is down, so that its outage resolves no alert.
         expr: >-
           max without (instance, pod, container, endpoint) (
           vedette_health == 2
@@ -26,7 +26,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.name }} may not survive the loss of its master. vedette status tells why.'
+          summary: '{{ $labels.name }} may not survive the loss of its master. vedette status shows why.'
       - alert: VedetteWatchDown
         # A target that Prometheus has dropped does not count while another one of its job works, as after a move.
         expr: >-
@@ -40,7 +40,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'vedette watch gives no metrics, so no other alert can begin.'
+          summary: 'vedette watch exports no metrics, so no other alert can fire.'
       - alert: VedetteProxyHasNoMaster
         expr: vedette_proxy_has_master == 0 unless on (namespace, job) vedette_health == 2
         for: 1m
@@ -57,7 +57,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.addr }} does not work. vedette status tells why.'
+          summary: '{{ $labels.addr }} is down or unhealthy. vedette status shows why.'
       - alert: VedetteMembersShareMachine
         expr: max without (instance, pod, container, endpoint) (vedette_findings{code="majority-on-one-machine"}) > 0
         for: 15m
@@ -106,18 +106,18 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: 'A master was replaced. vedette history tells why.'
+          summary: 'A master was replaced. vedette history shows why.'
       - alert: VedetteCertificateEnds
         expr: max without (instance, pod, container, endpoint) (vedette_certificate_expires_in_seconds < 14 * 86400)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: 'A certificate of {{ $labels.addr }} ends within 14 days.'
+          summary: 'A certificate of {{ $labels.addr }} expires within 14 days.'
       - alert: VedetteBackupOld
         expr: max without (instance, pod, container, endpoint) (vedette_backup_age_seconds) > 60
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'The backup lacks the writes of the last minutes. vedette status tells why.'
+          summary: 'The backup lacks the writes of the last minutes. vedette status shows why.'

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: vedette
-description: A Redis-compatible group or cluster that forms itself and keeps acknowledged writes over failovers
+description: A self-managing Redis-compatible group or cluster that keeps acknowledged writes across failovers
 type: application
 version: 0.5.0
 appVersion: 0.5.0

@@ -1,18 +1,18 @@
 # `group`: one master with replicas, behind proxies, for any client.
 # `sharded`: the same pods, but the data are divided into `shards`, so that a member uses several cores.
-# `cluster`: three pods for each shard, for clients of Redis Cluster, and behind proxies for any client.
-# A release keeps its mode.
+# `cluster`: three pods for each shard, for Redis Cluster clients, and behind proxies for any client.
+# The mode cannot be changed after installation.
 mode: group
-# For several copies in one parent chart: the objects get the name RELEASE-THIS. Choose it at the installation, because another
+# For several instances in one parent chart: the objects get the name RELEASE-THIS. Choose it at installation, because another
 # name begins with empty volumes.
 nameOverride: ''
 
-# The copies of the data in a group. With three one may fail, and with five two. With `sharded` each shard has three copies, spread over the members.
+# The number of members. Three tolerate one failure, and five tolerate two. With `sharded` each shard runs on three of them.
 members: 3
 # The proxies of a group or of a cluster.
 proxies: 2
-# A further proxy on each node, behind the Service NAME-local. A pod reaches the one of its own node, so the failure of another
-# node ends none of its connections. With TLS the certificate needs that name too.
+# An additional proxy on each node, behind the Service NAME-local. A pod reaches the one of its own node, so the failure of another
+# node breaks none of its connections. With TLS the certificate needs that name too.
 nodeProxies:
   enabled: false
   # The nodes of your applications. Empty: all nodes, also tainted ones.
@@ -20,7 +20,7 @@ nodeProxies:
   # The default also tolerates the taint of a dead node, so `helm --wait` waits for that node. To avoid this, list only
   # the taints that your applications tolerate, or give [].
   tolerations: [{ operator: Exists }]
-# For `sharded` from 1, and for `cluster` from 3. A change restarts no pod.
+# At least 1 for `sharded`, and 3 for `cluster`. A change restarts no pod.
 shards: 3
 
 image:
@@ -32,11 +32,11 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Of each member. `maxmemory` is 55% of the memory limit beyond 220 MB, or beyond 380 MB with `backup`.
+# Resources of each member. `maxmemory` is 55% of the memory limit beyond 220 MB, or beyond 380 MB with `backup`.
 resources:
   requests: { cpu: 100m }
   limits: { memory: 1Gi }
-# Of each proxy, and of the pods that test a release or move slots.
+# Resources of each proxy, and of the pods that test a release or move slots.
 proxyResources:
   requests: { cpu: 50m, memory: 128Mi }
   limits: { memory: 512Mi }
@@ -48,17 +48,17 @@ storage:
   className: ''
 
 password:
-  # A Secret with the password of clients. Empty: the chart generates one, and keeps it. Argo CD needs a name here.
+  # A Secret with the client password. Empty: the chart generates one, and keeps it. Argo CD needs a name here.
   existingSecret: ''
   key: password
-# Lets clients in without a login. Members, orders and the metrics still need the password. See also `networkPolicy`.
+# Accepts unauthenticated clients. Members, admin commands and the metrics still need the password. See also `networkPolicy`.
 clientsWithoutPassword: false
-# Lets Sentinel clients find the master without a login. The data still need one.
+# Lets Sentinel clients find the master without authenticating. Data access still needs credentials.
 discoveryWithoutPassword: false
 
-# The login with which members repoint replicas outside the group after a failover.
+# The credentials with which members repoint replicas outside the group after a failover.
 externalReplicas:
-  # A Secret with their password. Members read it at their start. Empty: no login.
+  # A Secret with their password. Members read it at startup. Empty: no authentication.
   existingSecret: ''
   key: password
   # Empty: the default user.
@@ -71,15 +71,15 @@ tls:
   existingSecret: ''
 
 backup:
-  # s3://BUCKET/PREFIX, in which the members archive every write. Empty: no backups.
+  # The backup location, s3://BUCKET/PREFIX, where the members archive every write. Empty: no backups.
   place: ''
   # Public keys of age (age1...), for which the backups are encrypted. Keep the private keys outside of the cluster.
   encryptTo: []
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and with AWS_REGION or AWS_ENDPOINT_URL if the storage needs them.
-  # Members read it at their start. Empty: they use the role of their service account, or of their node.
+  # Members read it at startup. Empty: they use the role of their service account, or of their node.
   existingSecret: ''
 
-# Of the members. The chart makes one with the Service's name if it has annotations, or if `backup` has no Secret.
+# The members' service account. The chart creates one with the Service's name if it has annotations, or if `backup` has no Secret.
 serviceAccount:
   # For example eks.amazonaws.com/role-arn.
   annotations: {}
@@ -89,17 +89,17 @@ serviceAccount:
 # How long one command may block a master before it is replaced. 0: the default of `--busy-timeout`, 30 seconds.
 busyTimeoutSeconds: 0
 
-# Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
+# Additional redis.conf directives, one per line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''
-# Further variables of `vedette serve`, such as VEDETTE_DOWN_AFTER, VEDETTE_BACKUP_KEEP or VEDETTE_LOG_FORMAT.
+# Additional environment variables of `vedette serve`, such as VEDETTE_DOWN_AFTER, VEDETTE_BACKUP_KEEP or VEDETTE_LOG_FORMAT.
 # Without IPv4 set VEDETTE_BIND to "::".
 env: {}
 
 networkPolicy:
   enabled: false
-  # The peers that may use the ports for clients, as in the `from` of a NetworkPolicy.
+  # The peers that may use the client ports, as in the `from` of a NetworkPolicy.
   clients: [{ podSelector: {} }]
-  # The peers that may read the metrics and the page.
+  # The peers that may read the metrics and the dashboard.
   monitors: [{ podSelector: {} }]
 
 metrics:
@@ -113,9 +113,9 @@ metrics:
 # Whether a node may hold so many members of a group or shard that its failure stops the writes.
 # `auto`: only if the cluster has fewer than three nodes. Drained and tainted nodes count, so a member waits for its drained node.
 # `never`: not even then. Choose it if nodes are removed before their replacements join.
-# `allowed`: whenever fewer than three nodes take pods.
+# `allowed`: whenever fewer than three nodes are schedulable.
 sharedNodes: auto
-# How long a member goes on after its pod is deleted, while its group cannot spare it. 0: only for a member that is starting, and 25 at most.
+# How long a member keeps serving after its pod is deleted, while its group needs it. 0: only for a member that is starting, and 25 at most.
 stopWaitSeconds: 86400
 
 # Placement of all pods but `nodeProxies`. Members and proxies are spread over nodes and zones in any case.
@@ -124,7 +124,7 @@ tolerations: []
 affinity: {}
 priorityClassName: ''
 
-# Of all objects and pods.
+# Labels for all objects, and annotations for all pods.
 labels: {}
 podAnnotations: {}
 # Set the ids to null where the platform assigns them.

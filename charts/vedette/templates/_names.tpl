@@ -29,7 +29,7 @@
 {{ include "vedette.name" . }}-config-{{ sha256sum .Values.config | trunc 8 }}
 {{- end -}}
 
-{{/* The names of the StatefulSets, with commas. Each shard has its own, so that its copies are spread and restarted one by one. */}}
+{{/* The names of the StatefulSets, with commas. Each shard has its own, so that its members are spread and restarted one by one. */}}
 {{- define "vedette.sets" -}}
 {{- $name := include "vedette.name" . -}}
 {{- if eq .Values.mode "cluster" -}}

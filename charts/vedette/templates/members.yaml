@@ -17,14 +17,14 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
   "VEDETTE_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
 {{- if $isCluster }}
 {{- $own = printf "%s\nvedette/shard: \"%d\"" $own $shard }}
-{{- /* The list is no part of the pod, so a change of `shards` restarts none. Only older images need VEDETTE_MEMBERS. */}}
+{{- /* The list is not part of the pod, so a change of `shards` restarts none. Only older images need VEDETTE_MEMBERS. */}}
 {{- $env = merge $env (dict
   "VEDETTE_MEMBERS" (dict "valueFrom" (dict "configMapKeyRef" (dict "name" (printf "%s-members" $name) "key" "members")))
   "VEDETTE_MEMBERS_FILE" (dict "value" "/list/members")
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
 {{- if eq $.Values.mode "sharded" }}
-{{- /* The count matters only at the formation. It is no part of the pod, so a change restarts none. */}}
+{{- /* The count matters only at the formation. It is not part of the pod, so a change restarts none. */}}
 {{- $source := dict "configMapKeyRef" (dict "name" (printf "%s-members" $name) "key" "shards") }}
 {{- $env = set $env "VEDETTE_SHARDS" (dict "valueFrom" $source) }}
 {{- end }}

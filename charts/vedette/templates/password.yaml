@@ -1,4 +1,4 @@
-{{- /* A hook is no part of a revision. So `helm uninstall` keeps the password, and a rollback does not bring a former one back. */}}
+{{- /* A hook is not part of a revision. So `helm uninstall` keeps the password, and a rollback does not bring a former one back. */}}
 {{- if not .Values.password.existingSecret }}
 {{- $name := include "vedette.name" . }}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}

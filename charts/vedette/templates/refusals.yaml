@@ -17,7 +17,7 @@
 {{- if ne .Values.mode $formerMode }}
 {{- fail "mode cannot be changed. Install another release, and move the data to it." }}
 {{- end }}
-{{- /* Members without VEDETTE_STOP_WAIT stop at once, so these checks stand in for their own. */}}
+{{- /* Members without VEDETTE_STOP_WAIT stop immediately, so these checks stand in for their own. */}}
 {{- range $set := include "vedette.sets" . | splitList "," }}
 {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
 {{- $size := int .spec.replicas }}
@@ -41,7 +41,7 @@
 {{- fail (printf "These members stop without waiting, so the group could lose its majority. First upgrade with members=%d, a current image and stopWaitSeconds above 0." $size) }}
 {{- end }}
 {{- if and $hasty $unready (include "vedette.stopWaitSeconds" $ | int) }}
-{{- fail (printf "%s is not ready, and the upgrade would stop another member. Mend it first, or set stopWaitSeconds=0 to accept an outage." (first $unready)) }}
+{{- fail (printf "%s is not ready, and the upgrade would stop another member. Fix it first, or set stopWaitSeconds=0 to accept an outage." (first $unready)) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -25,7 +25,7 @@ metadata:
     vedette/name: {{ include "vedette.name" . }}
 spec:
   clusterIP: None
-  # Members need each other's names to become ready, and to hand over while they stop.
+  # Members need each other's names to become ready, and to switch over while they stop.
   publishNotReadyAddresses: true
   selector:
     {{- include "vedette.selector" . | nindent 4 }}

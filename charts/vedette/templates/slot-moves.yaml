@@ -2,7 +2,7 @@
 One job drains the pods that an upgrade removes, and the other fills those that it adds, or changes the number of shards in them.
 Their names differ, because Argo CD and Kustomize keep one object for a name.
 
-The first job needs an answer from the cluster. So an upgrade that is known to remove no shard goes without it, and can mend a
+The first job needs an answer from the cluster. So an upgrade that is known to remove no shard goes without it, and can repair a
 cluster that is down. A rollback always needs it, because it uses the hooks as they were rendered for its revision.
 
 Argo CD renders each sync as an installation, and runs the first job each time. That job learns from the ConfigMap, which the sync
