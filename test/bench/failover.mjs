@@ -6,7 +6,7 @@
  *
  *   npm run bench -- failover [--trials 20] [--engines vedette,stock] [--faults kill,pause] [--down-after 1000]
  *
- * With `+tls` behind an engine all connections use TLS: `--engines vedette,vedette+tls` shows what that costs.
+ * With `+tls` after an engine all connections use TLS: `--engines vedette,vedette+tls` shows what that costs.
  * With `+durable` the servers form a durable group. `mixed` has Redis servers under Vedette's sentinels.
  *
  * `--fast` sets down-when-refused, and prints the whole times. The defaults are then `--engines vedette --faults kill --down-after 30000`.

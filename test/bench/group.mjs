@@ -1,6 +1,6 @@
 /**
- * Compares the CPU time of a whole durable group (proxy, master, two replicas, each server with a log) with that of a stock master
- * with two replicas and logs behind HAProxy in TCP mode, and behind twemproxy. Sentinels do not count. It needs Linux, haproxy,
+ * Compares the CPU time of a whole durable group (proxy, master, two replicas, each server with an AOF) with that of a stock master
+ * with two replicas and AOFs behind HAProxy in TCP mode, and behind twemproxy. Sentinels do not count. It needs Linux, haproxy,
  * nutcracker (twemproxy) and redis-benchmark.
  *
  *   npm run bench -- group [--stock valkey-server] [--rounds 3] [--percent 100]

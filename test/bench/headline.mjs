@@ -1,5 +1,5 @@
 /**
- * Measures failovers beside Redis and Valkey: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
+ * Compares the failovers of Vedette, Redis and Valkey, with the same client and the same fault. Each trial starts new
  * processes, lets ioredis push numbers to lists at full speed, kills the master, and reads the lists from its successor.
  *
  *   npm run bench -- headline [--kills 20] [--rows serve,sentinel,cluster] [--port 12500] [--write]
@@ -103,7 +103,7 @@ async function startMembers() {
     return {
       address: addressOf((master % THREE.length) + 1),
       kill: () => kill(master),
-      // An orderly stop would wait for hand-overs that nobody needs.
+      // An orderly stop would wait for switchovers that nobody needs.
       close() {
         THREE.forEach(kill);
         return members.close();

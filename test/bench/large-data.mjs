@@ -1,6 +1,6 @@
 /**
- * Compares the CPU time of the commands whose work grows with the data with that in another server. Such a command is rare, so
- * by default it runs once, without a warm-up. The time ends when the server is idle again, and so includes work that it has put off.
+ * Compares the CPU time of O(N) commands on large data against another server. Such a command is rare, so
+ * by default it runs once, without a warm-up. The time ends when the server is idle again, and so includes deferred work.
  *
  *   npm run bench -- large-data [--stock valkey-server] [--group keys,hash] [--only keys,zrange] [--elements 1000000] [--rounds 1]
  */

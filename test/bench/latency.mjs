@@ -1,5 +1,5 @@
 /**
- * Compares latencies under a load that does not wait for replies: requests leave at fixed times, at half the rate that
+ * Compares latencies under an open-loop load: requests leave at fixed times, at half the rate that
  * redis-server can serve. A latency begins at the time for which the request was planned, so no stall is hidden. The
  * servers are measured in turn, and the median of the rounds is printed.
  *

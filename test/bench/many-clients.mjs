@@ -1,6 +1,6 @@
 /**
  * Kills the master of a durable group while thousands of clients are connected to its proxy and some of them write. It prints the
- * longest wait for a reply, the wrong replies, and the CPU time of the proxy and the servers during the pause.
+ * highest latency, the wrong replies, and the CPU time of the proxy and the servers during the pause.
  *
  *   npm run bench -- many-clients [--clients 5000] [--writers 500] [--think-ms 0]
  */

@@ -1,7 +1,7 @@
 /**
- * Measures how long three sentinels need for many masters that die together. The servers are imitated. It prints the times
+ * Measures how long three sentinels need to replace many masters that die together. The servers are mocks. It prints the times
  * until all replicas are promoted and until all sentinels name them, both minus down-after, then the number of attempts and
- * of orders to become master, and the CPU time of the three sentinels. Linux only.
+ * of promotion commands, and the CPU time of the three sentinels. Linux only.
  *
  *   npm run bench -- many-masters [--masters 100,500] [--trials 3] [--faults kill,pause] [--down-after 3000]
  *     [--sentinels vedette,vedette,vedette]

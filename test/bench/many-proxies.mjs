@@ -3,7 +3,7 @@
  *
  *   npm run bench -- many-proxies [--proxies 1000] [--trials 3] [--program another/bin/vedette]
  *
- * The measured proxy has this process to itself, as beside an application, and subscribes last, so it is the last to get an update.
+ * The measured proxy has this process to itself, like a sidecar, and subscribes last, so it is the last to get an update.
  * The others share a second process with the lowest priority, because they would have machines of their own. Each has a client.
  */
 import { fork } from 'node:child_process';

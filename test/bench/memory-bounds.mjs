@@ -1,6 +1,6 @@
 /**
  * Measures the resident memory of a cache under eviction, of a server after mass deletion, and of a replica that
- * synchronises again and again. docs/internals/benchmarks.md describes the method. It needs Linux.
+ * resynchronizes repeatedly. docs/internals/benchmarks.md describes the method. It needs Linux.
  *
  *   npm run bench -- memory-bounds [eviction] [deletion] [replica] [--server PROGRAM] [--maxmemory-mb 200] [--type hash]
  */
@@ -83,7 +83,7 @@ const PARTS = {
         }
         const [full, left] = [fullBytes, bytesOf(server) - idleBytes].map((bytes) => Math.round(bytes / MB));
         console.log(
-          `${sizeBytes} bytes: ${full} MB; ${left} MB 5 s after deleting nine keys in ten; longest wait ${longestMs.toFixed(1)} ms`,
+          `${sizeBytes} bytes: ${full} MB; ${left} MB 5 s after deleting nine keys in ten; highest latency ${longestMs.toFixed(1)} ms`,
         );
       });
     }

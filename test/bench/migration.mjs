@@ -1,5 +1,5 @@
 /**
- * Measures the first copy of `vedette migrate follow` against a full synchronization between two Redis servers, the peak memory of
+ * Measures the initial copy of `vedette migrate follow` against a full synchronization between two Redis servers, the peak memory of
  * the command, and the pause of the cutover. Sizes are the source's `used_memory`. Of ten keys eight are random strings, one is
  * such a string with an expiry time, and one is a hash of five fields. The target is one server without persistence, like the Redis
  * replica, or with `--members 3` a group of `vedette serve`. The table has the medians of the rounds.

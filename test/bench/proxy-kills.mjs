@@ -1,7 +1,7 @@
 /**
- * Kills the master again and again while clients send pipelines through the proxy. The clients never send a command again and
+ * Kills the master repeatedly while clients send pipelines through the proxy. The clients never retry and
  * never reconnect. It prints their errors, the writes that were lost or ran twice, the reads that saw a later write, and the
- * longest wait for a pipeline after each kill.
+ * highest pipeline latency after each kill.
  *
  *   npm run bench -- proxy-kills [--kills 50] [--modes durable,plain] [--clients 4] [--think-ms 0] [--json]
  */

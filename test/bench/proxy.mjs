@@ -1,18 +1,18 @@
 /**
- * Measures the proxy.
+ * Measures the proxy's CPU time, memory and pauses in planned failovers.
  *
  *   npm run bench -- proxy cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
  *   npm run bench -- proxy planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover,sigterm] [--durable]
  *   npm run bench -- proxy cluster [--parts pauses,cpu,memory] [--trials 3] [--writers 16] [--rounds 5] [--requests 100000] [--shards 3,30]
  *
- * `cpu` prints the proxy's CPU time per request beside that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
+ * `cpu` prints the proxy's CPU time per request and that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
  * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers, and their pauses. `mixed` has Redis servers under
  * Vedette's sentinels. Each way ends after `--failovers` or `--seconds`, whichever comes first. A plain failover takes about nine
  * seconds, because sentinels wait for eight before they make the old master a replica.
  *
- * `cluster` measures the proxy before a cluster. `pauses` has a durable cluster and clients without retries, while a
- * master is killed or hands over, and while a fourth shard gets slots, loses them and falls silent. `cpu` compares the proxy with that
- * before a group. `memory` has 1000 clients that each use one shard.
+ * `cluster` measures the proxy in front of a cluster. `pauses` has a durable cluster and clients without retries, while a
+ * master is killed or switches over, and while a fourth shard gets slots, loses them and falls silent. `cpu` compares the proxy with that
+ * of a group. `memory` has 1000 clients that each use one shard.
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

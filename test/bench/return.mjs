@@ -1,5 +1,5 @@
 /**
- * Measures how long a replica with an AOF needs until it has all data: with an empty folder, after a kill, and after a kill and more
+ * Measures how long a replica with an AOF needs to catch up: with an empty directory, after a kill, and after a kill and more
  * writes than the backlog in memory holds. It needs about three times the size in memory, and six times on disk.
  *
  *   npm run bench -- return [--megabytes 200,2000] [--servers vedette,valkey-server]
@@ -45,11 +45,11 @@ async function measure(pool, engine, megabytes) {
     const hasCopied = (await master.info('sync_full', 'stats')) !== copies;
     place.directory = replica.directory;
     await replica.kill();
-    return `${seconds.toFixed(1)} s${hasCopied ? ', full copy' : ''}`;
+    return `${seconds.toFixed(1)} s${hasCopied ? ', full sync' : ''}`;
   }
 
   await write(megabytes);
-  const row = { 'empty folder': await timeReturn(), 'after a kill': await timeReturn() };
+  const row = { 'empty directory': await timeReturn(), 'after a kill': await timeReturn() };
   await write(MISSED_MEGABYTES);
   client.close();
   return { ...row, [`after ${MISSED_MEGABYTES} MB of writes`]: await timeReturn() };

@@ -1,6 +1,6 @@
 /**
- * Measures `vedette serve` with three members in network namespaces. A client without retries increments a counter at a member
- * that stays. The pause is its longest wait for a reply.
+ * Measures the failover pauses of `vedette serve` with three members in network namespaces. A client without retries increments a counter at a member
+ * that survives. The pause is its highest latency.
  *
  *   unshare --net npm run bench -- serve [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
  */

@@ -1,8 +1,8 @@
 /**
- * The delay from a step of a failover to its line in the page, and the CPU time of `vedette watch` for a large cluster.
+ * The delay from a step of a failover to its line on the dashboard, and the CPU time of `vedette watch` for a large cluster.
  * Needs Linux, Chromium and redis-server.
  *
- *   npm run bench -- watch [delay|cost] [folder for screenshots]
+ *   npm run bench -- watch [delay|cost] [directory for screenshots]
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -58,7 +58,7 @@ async function delay(page) {
   });
   await page.locator('.master').getByText('Kill').click();
   await sleep(4000);
-  console.log('Milliseconds from each step to the page:', await page.evaluate('delays'));
+  console.log('Milliseconds from each step to the dashboard:', await page.evaluate('delays'));
   await screenshots(page, 'failover');
 }
 

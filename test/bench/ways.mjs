@@ -1,6 +1,6 @@
 /**
- * Measures what real client libraries see when the master's machine fails, for each way to connect. All ways, libraries and
- * settings run side by side. Each way that leads to one member leads to the master, which is its worst case.
+ * Measures what real client libraries see when the master's machine fails, for each connection method. All methods, libraries and
+ * settings run side by side. A method that uses a single member is pointed at the master, which is its worst case.
  *
  * It makes namespaces of its own, so it needs root, and iproute2, nftables, haproxy, keepalived, curl, python3-redis and ruby-redis.
  *

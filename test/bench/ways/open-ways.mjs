@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { run, until } from '../support/harness.mjs';
 
 export const WAYS = {
-  'own proxy': { host: '127.0.0.1', port: 6379 },
+  'sidecar proxy': { host: '127.0.0.1', port: 6379 },
   'three addresses': { host: 'redis.example', port: 6379 },
   HAProxy: { host: '127.0.0.1', port: 6380 },
   keepalived: { host: '10.0.7.100', port: 6379 },
@@ -52,7 +52,7 @@ export class OpenWays {
         (await run(...members.launcherOf(order[0]), 'ip', 'address')).stdout.includes(WAYS.keepalived.host),
       );
     }
-    await until(async () => (await fetch(`http://${WAYS['own proxy'].host}:8379/ready`)).ok);
+    await until(async () => (await fetch(`http://${WAYS['sidecar proxy'].host}:8379/ready`)).ok);
     return ways;
   }
 
