@@ -99,7 +99,7 @@ export class Standstill {
     if (!view.myself.isMaster || !view.isServing || view.myself.replicas.size === 0) return;
     log.warning(
       'This node stalled for longer than the node timeout. It resumes serving once the other nodes ' +
-'have had time to report whether a replica has replaced it.',
+        'have had time to report whether a replica has replaced it.',
     );
     for (const client of this.server.clients.all()) {
       if (client.kind !== 'normal' || client.reply.pendingBytes === 0) continue;

@@ -144,9 +144,13 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
       `has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`,
     );
   if (group !== null && (group.layout !== null) !== list.isCluster)
-    refuse(list.isCluster ? 'belongs to a group that is not a cluster' : 'belongs to a cluster; give --cluster');
+    refuse(
+      list.isCluster ? 'belongs to a group that is not a cluster' : 'belongs to a cluster; give --cluster',
+    );
   if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
-    refuse("has data. A new cluster needs empty directories, and a cluster node's directory cannot start a group.");
+    refuse(
+      "has data. A new cluster needs empty directories, and a cluster node's directory cannot start a group.",
+    );
   const hasFollowed = folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
   if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
     refuse(

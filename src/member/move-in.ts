@@ -111,8 +111,8 @@ export class MoveIn {
       connection.close();
       const subjects = assignments.map(([subject]) => subject).join(', ');
       onRemarks(
-        [...(subjects === '' ? [] : [`Users and settings to copy from the source: ${subjects}.`]), ...remarks].map(
-          (text) => textFromBytes(text),
+        [...(subjects === '' ? [] : [`Users and settings to copy: ${subjects}.`]), ...remarks].map((text) =>
+          textFromBytes(text),
         ),
       );
     };

@@ -33,9 +33,7 @@ const NAMES: Readonly<Record<string, string>> = {
   '`MIGRATE`': 'migrate',
 };
 const ROWS = [
-  ...textOf('docs/reference/security.md#users-and-their-rights').matchAll(
-    /^\| (.+?) \| (\w+) \| `(.*)` \|$/gm,
-  ),
+  ...textOf('docs/reference/security.md#required-permissions').matchAll(/^\| (.+?) \| (\w+) \| `(.*)` \|$/gm),
 ].map(([, title, place, rules]) => ({ name: NAMES[title], place, rules: rules.replaceAll('\\|', '|') }));
 const project = new GuideProject();
 
@@ -78,7 +76,7 @@ async function backUp(option: string, { port }: TopologyMember): Promise<void> {
 
 test('the table has no user that these tests lack', () => {
   expect(ROWS).toHaveLength(
-    textOf('docs/reference/security.md#users-and-their-rights').match(/^\| /gm)!.length - 1,
+    textOf('docs/reference/security.md#required-permissions').match(/^\| /gm)!.length - 1,
   );
   expect(new Set(ROWS.map(({ name }) => name))).toEqual(new Set(Object.values(NAMES)));
   expect(new Set(ROWS.map(({ place }) => place))).toEqual(new Set(['servers', 'sentinels', 'nodes']));

@@ -41,7 +41,7 @@ const ISOLATED: GroupAction = {
   level: 'warning',
   text:
     'This master cannot reach enough members of its durable group, and serves no data until they are ' +
-'back. If they are permanently lost, force its promotion with ACCEPT-LOSS.',
+    'back. If they are permanently lost, force its promotion with ACCEPT-LOSS.',
 };
 const IN_CONTACT: GroupAction = {
   do: 'log',

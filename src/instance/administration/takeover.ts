@@ -32,7 +32,9 @@ export function takeOver(
       : server.steadyNowMs - pingSentMs;
   const isOccupied = server.shutdown.isInProgress || server.suspension.isActive;
   if (isOccupied || (!isMasterAlive && silentMs > SILENCE_MS)) return;
-  server.log.warning('A majority of the members have unreliable links to the master. This server is starting a failover.');
+  server.log.warning(
+    'A majority of the members have unreliable links to the master. This server is starting a failover.',
+  );
   if (cluster !== null) return cluster.actions.failOver('force');
   group.campaign('ordered', (refusal) => {
     if (refusal !== null) return server.log.notice(`This server does not take over: ${refusal}.`);

@@ -77,7 +77,9 @@ export class ListedPlacement implements NodePlacement {
   }
 
   private takeShardBack(server: ServerProcess): void {
-    this.context.log.notice('Failing back to this member, so that the masters are spread evenly over the zones.');
+    this.context.log.notice(
+      'Failing back to this member, so that the masters are spread evenly over the zones.',
+    );
     server.order(['CLUSTER', 'FAILOVER']);
   }
 

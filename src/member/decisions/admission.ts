@@ -222,9 +222,7 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
     own.phase === 'running' || workingListed(facts).length > 0
       ? strangers.find(({ name, server }) => name === own.sentinel?.master && server?.isLeading === true)
       : strangers.at(0);
-  return stranger === undefined
-    ? null
-    : copyOf(own, `the running group of ${describeList(stranger.list)}`);
+  return stranger === undefined ? null : copyOf(own, `the running group of ${describeList(stranger.list)}`);
 }
 
 /** The others have changed the secret, and do not give it to this member. */

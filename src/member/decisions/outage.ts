@@ -101,7 +101,8 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
   const { best, silent } = loss;
   const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
   if (best === null && silent.length > 0) return { ...note, detail: reason };
-  const condition = silent.length === 0 ? 'To' : 'Start the unreachable members. If they are permanently lost, to';
+  const condition =
+    silent.length === 0 ? 'To' : 'Start the unreachable members. If they are permanently lost, to';
   return {
     ...note,
     detail: `${reason} ${condition} continue ${best === null ? 'without data' : `with the data of ${best}`}:`,

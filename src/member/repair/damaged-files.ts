@@ -106,7 +106,8 @@ export class DamagedFiles {
     return {
       paths: [...paths.filter((path) => path !== formerPath), formerPath],
       problem: `its log is ${formerPath}, but --config now names ${manifestPath}`,
-      repair: 'restore the previous `appenddirname` and `appendfilename`, and then change them on one member at a time',
+      repair:
+        'restore the previous `appenddirname` and `appendfilename`, and then change them on one member at a time',
     };
   }
 

@@ -112,7 +112,9 @@ export class ShardServer implements NodePlacement {
     const reason = switchoverReason(groupView);
     const isDrainDue = conditions.isDue('drain', reason === 'drain', ELECTION_MS);
     if (conditions.isDue('spread', reason === 'spread', FAILBACK_DELAY_MS) || isDrainDue) {
-      const cause = isDrainDue ? "because it is moving off its master's machine" : 'to spread the masters evenly';
+      const cause = isDrainDue
+        ? "because it is moving off its master's machine"
+        : 'to spread the masters evenly';
       this.supervisor.context.log.notice(`Taking over ${shardName(this.shard)}, ${cause}.`);
       server.order(['CLUSTER', 'FAILOVER']);
     }

@@ -31,7 +31,9 @@ export async function changes(
   for (const { subject, value, inFile } of listed)
     screen.line(`${subject}: ${value}${inFile === null ? '' : ` (--config: ${inFile})`}`);
   if (mayLackChanges(report))
-    screen.line(`Warning: ${member} cannot reach a majority of the members, so this list may be incomplete. Ask another member.`);
+    screen.line(
+      `Warning: ${member} cannot reach a majority of the members, so this list may be incomplete. Ask another member.`,
+    );
 }
 
 function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {

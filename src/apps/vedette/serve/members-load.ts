@@ -51,6 +51,9 @@ export async function askMembersLoad(
   return {
     waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
     slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: shortName(entry.member) })) : null,
-    notes: missing.length === 0 ? [] : [`Latency and new slow log entries are missing from ${enumerated(missing)}.`],
+    notes:
+      missing.length === 0
+        ? []
+        : [`Latency and new slow log entries are missing from ${enumerated(missing)}.`],
   };
 }

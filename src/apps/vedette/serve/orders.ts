@@ -84,7 +84,8 @@ async function acceptLossAt(
   const mates = shardOf(own.group?.layout ?? null, own.name)?.members ?? own.list.names;
   const silent = mates.filter((name) => ![own, ...others].some((report) => report.name === name));
   const leads = await Promise.all(silent.map((name) => access.leads(name, own.list)));
-  if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} is running as master`);
+  if (leads.includes(true))
+    throw refusal(`the server of ${silent[leads.indexOf(true)]} is running as master`);
   const formerTerm = own.server?.term ?? 0;
   await access.request(member, 'accept-loss', own.name);
   // A member that has copied the data can take over before the next report.

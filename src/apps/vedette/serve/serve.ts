@@ -139,7 +139,10 @@ async function lockOwnFolder(
     disk.makeDirectorySync(directory);
   } catch (error) {
     if (!isSystemError(error)) throw error;
-    throw new ServeError('BAD_FOLDER', `the directory ${directory} cannot be used: ${systemErrorText(error)}`);
+    throw new ServeError(
+      'BAD_FOLDER',
+      `the directory ${directory} cannot be used: ${systemErrorText(error)}`,
+    );
   }
   const endMs = clock.monotonicMs() + PORT_WAIT_MS;
   for (;;) {

@@ -232,7 +232,7 @@ const permissions: Rule = function* ({ denials }) {
 const usersAndSettings: Rule = function* ({ access: { subjects, remarks } }) {
   for (const remark of remarks) yield finding('warning', 'access', remark);
   if (subjects.length > 0)
-    yield finding('note', 'access', `The target gets from the source: ${printable(subjects.join(', '))}.`);
+    yield finding('note', 'access', `Users and settings to copy: ${printable(subjects.join(', '))}.`);
 };
 
 const databases: Rule = function* ({ infos, target }) {
