@@ -168,7 +168,7 @@ describe('a copy of one folder', () => {
     expect(call(world, 'a', 'APPEND', 'key', '!')).toBe(9);
     world.start('b');
     untilReady(world, THREE.members);
-    expectHeld(world, 'x', /Stop this member, empty its folder/);
+    expectHeld(world, 'x', /Stop this member, empty its data directory/);
   });
 
   test('under the same name does not start while the original is stopped, and is named a clone when it is back', () => {
