@@ -24,15 +24,10 @@ export const LOGIN_FLAGS: readonly (readonly [
   description: string,
 ])[] = [
   ['--user', 'user', '<name>', 'user at the servers'],
-  ['--password', 'password', '<password>', 'its password; better in VEDETTE_PASSWORD or REDISCLI_AUTH'],
+  ['--password', 'password', '<password>', 'its password; prefer VEDETTE_PASSWORD or REDISCLI_AUTH'],
   ['--password-file', 'passwordFile', '<file>', 'a file with that password, or VEDETTE_PASSWORD_FILE'],
-  ['--sentinel-user', 'sentinelUser', '<name>', 'user at the sentinels, if it is another one'],
-  [
-    '--sentinel-password',
-    'sentinelPassword',
-    '<password>',
-    'its password; better in VEDETTE_SENTINEL_PASSWORD',
-  ],
+  ['--sentinel-user', 'sentinelUser', '<name>', 'user at the sentinels, if different'],
+  ['--sentinel-password', 'sentinelPassword', '<password>', 'its password; prefer VEDETTE_SENTINEL_PASSWORD'],
   [
     '--sentinel-password-file',
     'sentinelPasswordFile',

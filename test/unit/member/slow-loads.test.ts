@@ -46,7 +46,7 @@ test('a replica is not killed while it applies slow writes of its master', () =>
   makeIncrementsDear(({ server }) => server === slow);
   call(world, 'a', 'INCRBY', 'counter', '70000');
   world.advance(70_000);
-  expect(logOf(world, 'c')).toContain('The server replays slow writes');
+  expect(logOf(world, 'c')).toContain('The server is replaying slow writes');
   expect(logOf(world, 'c')).not.toContain(KILLED);
   untilReady(world, ['c']);
 });
