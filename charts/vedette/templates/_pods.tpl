@@ -121,6 +121,12 @@ spec:
     matchLabels: {{- last . | nindent 6 }}
 {{- end -}}
 
+{{/* The count matters only at the formation. It is not part of a pod, so a change restarts none. */}}
+{{- define "vedette.shardCount" -}}
+valueFrom:
+  configMapKeyRef: { name: {{ include "vedette.name" . }}-members, key: shards }
+{{- end -}}
+
 {{/* The container and the volumes of a pod with a proxy. */}}
 {{- define "vedette.proxy" -}}
 {{- /* Loopback is included, for `kubectl port-forward`. */}}
@@ -128,6 +134,9 @@ spec:
 {{- if eq .Values.mode "cluster" }}
 {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
 {{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
+{{- else if eq .Values.mode "sharded" }}
+{{- /* Tells `vedette discover` in this pod that there is no Sentinel port. */}}
+{{- $env = set $env "VEDETTE_SHARDS" (include "vedette.shardCount" . | fromYaml) }}
 {{- end -}}
 containers:
   - name: vedette

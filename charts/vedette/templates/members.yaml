@@ -24,9 +24,7 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
 {{- if eq $.Values.mode "sharded" }}
-{{- /* The count matters only at the formation. It is not part of the pod, so a change restarts none. */}}
-{{- $source := dict "configMapKeyRef" (dict "name" (printf "%s-members" $name) "key" "shards") }}
-{{- $env = set $env "VEDETTE_SHARDS" (dict "valueFrom" $source) }}
+{{- $env = set $env "VEDETTE_SHARDS" (include "vedette.shardCount" $ | fromYaml) }}
 {{- end }}
 {{- if $.Values.discoveryWithoutPassword }}
 {{- $env = set $env "VEDETTE_DISCOVERY_WITHOUT_PASSWORD" (dict "value" "yes") }}
