@@ -35,7 +35,9 @@ export class Commit {
     const ownedSlots = confirmed.reduce((sum, { master }) => sum + (master?.server?.node?.slots ?? 0), 0);
     // A shard that is being added or removed may have no master. It has no data, and gets none while its members are unreachable.
     if (ownedSlots === SLOT_COUNT) return [];
-    const lacking = groupView.shards.filter((shard) => !confirmed.includes(shard)).map(({ members }) => members);
+    const lacking = groupView.shards
+      .filter((shard) => !confirmed.includes(shard))
+      .map(({ members }) => members);
     const isHopeless = (quorum: Quorum): boolean =>
       groupView.hasAskedAll &&
       quorum.filter((name) => this.holders.has(name) || groupView.reportOf(name) !== undefined).length <

@@ -96,7 +96,8 @@ export class LinkMeter {
   private intervalMs(probe: LinkProbe): number {
     const { burst, master, idleMaster, replica, idleReplica } = LINK_PROBE_INTERVALS_MS;
     if (this.context.machine.platform.clock.monotonicMs() < this.burstEndMs) return burst;
-    if (this.reportedStalls > 0) return master;
+    // A busy machine causes single stalls, as when all its servers start. Real packet loss has caused more of them in the burst.
+    if (this.reportedStalls >= (probe.isServerIdle ? CONCLUSIVE_STALLS : 1)) return master;
     if (probe === this.masterProbe) return probe.isServerIdle ? idleMaster : master;
     return probe.isServerIdle ? idleReplica : replica;
   }

@@ -95,8 +95,8 @@ export class ShardServer implements NodePlacement {
   }
 
   needsTurn(work: HeavyWork): boolean {
- if (work === 'copy') return this.needsCopyTurn;
- if (work === 'snapshot') return this.hasFlag('full_sync_needed');
+    if (work === 'copy') return this.needsCopyTurn;
+    if (work === 'snapshot') return this.hasFlag('full_sync_needed');
     return this.hasFlag('aof_rewrite_waiting') || this.hasFlag('aof_rewrite_in_progress');
   }
 

@@ -32,7 +32,10 @@ export class ShardServers extends Servers {
   /** One for each shard in the member's state, by its number. */
   private readonly servers = new Map<number, ShardServer>();
   private readonly removals = new Map<ShardServer, 'stopping' | 'deleted' | 'kept'>();
-  private readonly turns = HEAVY_WORK.map((work) => ({ work, turn: new Turn<ShardServer>(HEAVY_WORK_TURN_MS) }));
+  private readonly turns = HEAVY_WORK.map((work) => ({
+    work,
+    turn: new Turn<ShardServer>(HEAVY_WORK_TURN_MS),
+  }));
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -88,15 +91,16 @@ export class ShardServers extends Servers {
 
     const { placed, turns } = this;
     const servers = placed.map(({ server }) => server);
-    for (const { work, turn } of turns) turn.update(servers.filter((server) => server.needsTurn(work)), schedule.monotonicMs());
+    for (const { work, turn } of turns)
+      turn.update(
+        servers.filter((server) => server.needsTurn(work)),
+        schedule.monotonicMs(),
+      );
     const notes = placed.flatMap(({ server, shard }) => {
       const view = views.of(server.supervisor.name);
       if (view === undefined) return [];
       server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
-      return [
-        ...this.noteFailure(() => server.supervise(view, shard)),
-        ...server.memberNotes,
-      ];
+      return [...this.noteFailure(() => server.supervise(view, shard)), ...server.memberNotes];
     });
     return {
       isReady: this.judgeReadiness(views, servers),
