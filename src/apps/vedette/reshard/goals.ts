@@ -40,7 +40,13 @@ export function goalsOfShards(
   return shards.flatMap((shard, index) => {
     const isDraining = shard.isDraining === true;
     const isLeftOut = masters[index] === null && isCovered && (isDraining || isPreview);
-    return isLeftOut ? [] : goalOf(shardName(shard), masters[index], isDraining);
+    if (isLeftOut) return [];
+    const silent = shard.members.find((member) => !reports.some(({ name }) => name === member));
+    if (masters[index] === null && isCovered && silent !== undefined)
+      throw new NotYet(
+        `${shardName(shard)} has no master yet, and needs ${shortName(silent)}, which does not answer`,
+      );
+    return goalOf(shardName(shard), masters[index], isDraining);
   });
 }
 

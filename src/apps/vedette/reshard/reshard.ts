@@ -88,7 +88,7 @@ export async function reshard(
 class Session implements ReshardContext {
   readonly platform: MemberAccess['machine'];
   readonly masters: ShardMasters;
- private silent: readonly MemberName[] = [];
+  private silent: readonly MemberName[] = [];
 
   constructor(
     private readonly access: MemberAccess,

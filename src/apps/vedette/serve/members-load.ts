@@ -4,8 +4,10 @@ import { enumerated } from '../../../operations/monitoring/format.js';
 import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressOf, shortName } from '../../../member/model/member-list.js';
+import { shardName } from '../../../member/model/layout.js';
+import { addressOf, shortName, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
+import { projectionOf } from '../../../member/model/server-reports.js';
 import { joinedSlowLogs } from '../../../member/model/slow-log.js';
 import { passwordHash, passwordToken } from '../../../member/model/users.js';
 import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
@@ -48,9 +50,14 @@ export async function askMembersLoad(
   const answers = (await Promise.all(reports.map(ask))).flat();
   const { entries } = joinedSlowLogs(answers.flatMap(({ slowLog }) => slowLog ?? []));
   const hasSlowLog = keepers.some(({ name }) => answers.some(({ report }) => report.name === name));
+  const projection = projectionOf(reports);
+  const labelOf = (server: MemberName): string => {
+    const home = projection?.servers.get(server);
+    return home === undefined ? shortName(server) : `${shortName(home.member)}/${shardName(home.shard)}`;
+  };
   return {
     waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
-    slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: shortName(entry.member) })) : null,
+    slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: labelOf(entry.member) })) : null,
     notes:
       missing.length === 0
         ? []
