@@ -20,8 +20,9 @@ const MOST_BURSTS = 300;
  * fraction of the cost. Whole members get what their own work needs: lists, folders, users and proxies.
  */
 const KINDS = [
-  { name: 'bursts', percent: 32, explore: exploreBursts },
+  { name: 'bursts', percent: 24, explore: exploreBursts },
   simulated(10, 'serve'),
+  simulated(8, 'shards'),
   { name: 'property tests (files)', percent: 10, explore: exploreProperties },
   ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(6, `${kind} --durable promised`)),
   simulated(4, 'serve --operator list-failures'),

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { FOR_GOOD, type Fault, type Procedure } from '../../src/apps/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
+import { drawShardedPlan } from '../../src/apps/simulator/plan/draw-sharded-plan.js';
 import { withServedOperator } from '../../src/apps/simulator/plan/families/index.js';
 import type { PlannedMembers, ServedPlan } from '../../src/apps/simulator/plan/plan.js';
 import type { Coverage } from '../../src/apps/simulator/report/coverage.js';
@@ -47,6 +48,10 @@ describe.each(['serves', 'waits'] as const)(
 
 test.each(['1', '2', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
+);
+
+test.each(['2', '4', '7'])('seed %s with --shards breaks no rule', (seed) =>
+  expectNothingBroken(drawShardedPlan(seed), `--kind shards --seed ${seed}`),
 );
 
 describe('no rule is broken by the procedures', () => {

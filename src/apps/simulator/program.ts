@@ -47,7 +47,9 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .option('--seeds <count>', `runs of each kind (default: ${DEFAULT_SEEDS})`, readCount)
     .option('--minutes <minutes>', 'run each kind for this time', readMinutes)
     .option('--from <seed>', 'the first seed', readCount, 1)
-    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve', 'shards']))
+    .addOption(
+      new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve', 'shards']),
+    )
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
     .option('--seed <seed>', 'one run with a full report (needs --kind)')
     .addOption(
@@ -136,11 +138,11 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
   return (kind, seed) => {
- if (kind === 'shards') return drawShardedPlan(seed, flags.operator);
- return kind === 'serve'
+    if (kind === 'shards') return drawShardedPlan(seed, flags.operator);
+    return kind === 'serve'
       ? withServedOperator(drawServedPlan(seed), flags.operator)
       : withOperator(draw(kind, seed), flags.operator);
-};
+  };
 }
 
 function basicDrawingOf({ durable, fastMoves }: Omit<Flags, 'kind'>): (kind: RunKind, seed: string) => Plan {

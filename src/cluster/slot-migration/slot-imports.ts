@@ -46,7 +46,8 @@ export class SlotImports {
     private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new ForeignKeys(parts);
-    parts.server.memory.reclaimFromMoves = () => this.forbidsEviction && (this.noteShortage() || this.mayBufferMovedKey);
+    parts.server.memory.reclaimFromMoves = () =>
+      this.forbidsEviction && (this.noteShortage() || this.mayBufferMovedKey);
     parts.server.clientCloseListeners.push((client) => {
       const closed = client.isImportingSlots ? this.of(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
@@ -306,7 +307,8 @@ export class SlotImports {
   private problemOf({ client, errorsBefore, dataset, shortage }: SlotImport): string | null {
     const { reply } = client;
     const { memory } = this.parts.server;
-    if (shortage !== null || (this.forbidsEviction && !memory.isWithinLimit())) return shortage ?? memory.shortageForMove();
+    if (shortage !== null || (this.forbidsEviction && !memory.isWithinLimit()))
+      return shortage ?? memory.shortageForMove();
     if (reply.errorCount !== errorsBefore) return `a command was refused: ${reply.lastError}`;
     const isSame = this.parts.server.keyspace.databases[0].table === dataset;
     return isSame ? null : 'the dataset was emptied or replaced';

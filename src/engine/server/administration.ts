@@ -13,7 +13,7 @@ export interface Administration {
   /** Asked while an automatic rewrite of the AOF is due. Another server of the machine may be rewriting. */
   defersRewrite?(): boolean;
   /** The same for a snapshot that replicas of the group wait for. */
- defersFullSync?(): boolean;
+  defersFullSync?(): boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
   /** Whether CONFIG GET leaves out the directive for this client. */

@@ -68,7 +68,7 @@ export class ServedServer implements Administration {
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
   private mayRewrite = true;
- private maySendSnapshot = true;
+  private maySendSnapshot = true;
   private digest = '';
   private position: Position | undefined;
   private readonly channel = new MemberChannel();

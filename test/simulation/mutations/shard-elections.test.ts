@@ -1,5 +1,5 @@
 /** Deliberate faults in shards that elect by themselves. */
-import { FOR_GOOD, type Fault } from '../../../src/apps/simulator/faults/fault.js';
+import { FOR_GOOD, MOVE_SOURCE, type Fault } from '../../../src/apps/simulator/faults/fault.js';
 import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
 import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
@@ -7,6 +7,7 @@ import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-s
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
 import { SlotOwnership } from '../../../src/cluster/ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
+import { NO_EPOCH } from '../../../src/failover/epoch.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { patch } from './patch.js';
 
@@ -28,6 +29,13 @@ function planOf(faults: readonly Fault[]): Mutation['plan'] {
       { ...clusterScenario(seed, faults, topology), latency: 0.5, syncLatency: 1, hasShardElections: true },
       1,
     );
+}
+
+function shardedPlanOf(shardCount: number, faults: readonly Fault[]): Mutation['plan'] {
+  return (seed) => {
+    const plan = servedScenario(seed, faults, { shardCount });
+    return { ...plan, proxyClients: 1, workload: { ...plan.workload, thinkMs: 200 } };
+  };
 }
 
 const sourceDiesInDoubt = planOf([
@@ -55,6 +63,40 @@ testMutations([
     name: 'a master does not record that it has given a slot away',
     apply: () => patch(CommittedSlots, 'record', () => NOTHING),
     plan: planOf([MOVE, at(1000, 1500, { kind: 'kill', target: 'm1' })]),
+    rules: ['one-serving-shard', 'durable-writes'],
+  },
+  {
+    name: 'a winner keeps the epoch of its predecessor',
+    apply: () => patch(CommittedSlots, 'reserveNext', () => () => NO_EPOCH),
+    plan: planOf(
+      ['r1-1', 'r1-2'].map((target, index) =>
+        at(500 + 1000 * index, 0, { kind: 'manual-failover', target, how: '' }),
+      ),
+    ),
+    rules: ['shard-leaders'],
+  },
+  {
+    name: 'a shard of --shards needs the votes of other masters',
+    apply: () => patch(CommittedSlots, 'declare', () => NOTHING),
+    plan: shardedPlanOf(2, [at(300, FOR_GOOD, { kind: 'power-loss', target: 'node-1', torn: true })]),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a source forgets a resharding with its machine',
+    apply: () =>
+      patch(
+        CommittedSlots,
+        'record',
+        (original) =>
+          function (this: CommittedSlots) {
+            if (this['context'].view.myself.slots.size > (this['recorded'].owned?.slots.size ?? 0))
+              original.call(this);
+          },
+      ),
+    plan: shardedPlanOf(2, [
+      at(300, 0, { kind: 'layout-change', shardCount: 1, machines: ['node-1', 'node-2', 'node-3'] }),
+      { ...at(300, 1500, { kind: 'kill', target: MOVE_SOURCE }), afterMoveMs: 180 },
+    ]),
     rules: ['one-serving-shard', 'durable-writes'],
   },
   {

@@ -103,7 +103,7 @@ test('a machine without power does not delay each step, and no status calls it r
   // As with "No route to host", the tool's connections fail immediately.
   const stopRejecting = world.virtualWorld.network.reject([`operator-${Math.round(world.nowMs)}`], 'c');
   expect(await status(world)).not.toContain('is running');
- stopRejecting();
+  stopRejecting();
   const startMs = world.nowMs;
   expect(await change(world, { shards: 1 })).toContain('The group has 1 shard');
   expect(world.nowMs - startMs).toBeLessThan(15_000);

@@ -7,7 +7,8 @@ import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/st
 import { shortName } from '../../../src/member/model/member-list.js';
 import { call, formed, LIMIT_MS, restart } from '../../support/served-calls.js';
 import {
-  callShard, changeLayout,
+  callShard,
+  changeLayout,
   FOUR_SHARDS,
   layoutAt,
   QUARTER_KEYS,
@@ -98,7 +99,9 @@ test('a new shard that has no master yet does not hold up a change of users', ()
 test('a change of users reaches the other shards while one has lost most of its machines', () => {
   const all = [...'abcdef'];
   const world = formed({ ...TWO_SHARDS, members: all });
-  const [[survivor, ...lost], others] = layoutAt(world, 'a').shards.map((shard) => shard.members.map(shortName));
+  const [[survivor, ...lost], others] = layoutAt(world, 'a').shards.map((shard) =>
+    shard.members.map(shortName),
+  );
   for (const host of lost) world.losePower(host);
   world.advance(5000);
   // Those machines may only be cut off, and then still serve their shard with the former users.
@@ -157,15 +160,26 @@ test('the servers of a machine rewrite their logs one after the other', () => {
 test('the masters of a machine serve full resynchronizations one after the other', () => {
   const world = formed({ ...FOUR_SHARDS, directives: ['rdb-key-save-delay 100000'] });
   for (const key of QUARTER_KEYS) call(world, 'a', 'MSET', ...SHARDS.flatMap((index) => [key + index, 'x']));
-  const shardsLedBy = (host: string): number[] => SHARDS.filter((shard) => world.mastersOf(shard).includes(host));
+  const shardsLedBy = (host: string): number[] =>
+    SHARDS.filter((shard) => world.mastersOf(shard).includes(host));
   const host = members.find((each) => shardsLedBy(each).length === 2)!;
   const masters = shardsLedBy(host).map((shard) => world.serverOf(host, shard)!.replication);
   for (const shard of shardsLedBy(host))
-    world.serverOf(members.find((each) => each !== host)!, shard)!.replication.role!.requestSnapshot();
+    world
+      .serverOf(
+        members.find((each) => each !== host)!,
+        shard,
+      )!
+      .replication.role!.requestSnapshot();
   const states = new Set<string>();
   world.until(() => {
     const sessions = masters.flatMap(({ replicas }) => replicas.list).filter(({ isOnline }) => !isOnline);
-    states.add(sessions.map(({ state }) => state.kind).sort().join());
+    states.add(
+      sessions
+        .map(({ state }) => state.kind)
+        .sort()
+        .join(),
+    );
     return states.size > 1 && sessions.length === 0;
   }, LIMIT_MS);
   expect(states).toContain('snapshot,waiting');

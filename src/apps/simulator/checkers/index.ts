@@ -63,6 +63,7 @@ export function installCheckers(scene: Scene): void {
   checkOneVotePerEpoch(scene);
   checkDurableVotes(scene);
   checkElectionMajority(scene);
+  checkShardLeaders(scene);
   checkOneLeaderPerEpoch(scene);
   checkOneLeaderAtATime(scene);
   checkSeparateElections(scene);
@@ -76,7 +77,6 @@ export function installCheckers(scene: Scene): void {
   checkConfigEpochs(scene);
   checkSlotOwners(scene);
   checkOneServingShard(scene);
-  checkShardLeaders(scene);
   checkShardData(scene);
   checkOwnMaster(scene);
   checkHandOver(scene);

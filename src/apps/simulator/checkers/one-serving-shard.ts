@@ -26,7 +26,7 @@ export function checkOneServingShard(scene: Scene): void {
     if (!keepsShardGuarantees(scene)) return;
     const term = group.record?.term.number ?? 0;
     // A new shard may have the number of a removed one.
- const shard = isSharded(scene.plan) ? String(group.record?.group) : groupOf(name);
+    const shard = isSharded(scene.plan) ? String(group.record?.group) : groupOf(name);
     const before = shards.get(shard) ?? { term: 0, slots: new SlotSet() };
     if (term < before.term) return;
     const served = servedSlots(cluster);

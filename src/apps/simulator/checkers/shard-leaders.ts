@@ -6,7 +6,13 @@
  */
 import type { Epoch } from '../../../failover/epoch.js';
 import { membershipsOf } from '../../../failover/durable/group-record.js';
-import { compareTerms, formatTerm, NO_TERM, type MemberId, type Term } from '../../../failover/durable/term.js';
+import {
+  compareTerms,
+  formatTerm,
+  NO_TERM,
+  type MemberId,
+  type Term,
+} from '../../../failover/durable/term.js';
 import { hasShardElections } from '../plan/plan.js';
 import { electsInShard, keepsShardGuarantees } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
@@ -39,6 +45,9 @@ export function checkShardLeaders(scene: Scene): void {
     if (former !== undefined && compareTerms(former.term, record.term) >= 0) return;
     winners.set(record.group, { term: record.term, epoch: event.electedEpoch });
     if (former !== undefined && event.electedEpoch <= former.epoch && keepsShardGuarantees(scene))
-      scene.violate('shard-leaders', `${member.name} wins with epoch ${event.electedEpoch}, after one with ${former.epoch}`);
+      scene.violate(
+        'shard-leaders',
+        `${member.name} wins with epoch ${event.electedEpoch}, after one with ${former.epoch}`,
+      );
   });
 }

@@ -29,8 +29,8 @@ export function checkSlotOwners(scene: Scene): void {
   const majority = Math.floor(plan.topology.masters / 2) + 1;
   const imports = new Imports(scene);
   const selfElecting = new Set<NodeId>();
- const shards = new Map<NodeId, string>();
- const moved = new Set<number>();
+  const shards = new Map<NodeId, string>();
+  const moved = new Set<number>();
   scene.on('turn', (member, { cluster }) => {
     if (cluster === null || plan.hasShardElections !== true) return;
     shards.set(cluster.view.myself.id, groupOf(member.name));
@@ -49,8 +49,7 @@ export function checkSlotOwners(scene: Scene): void {
       const view = dataService?.cluster?.view;
       if (view === undefined) continue;
       for (const node of view.nodes) {
-        if (node.slots.size > 0)
-          addClaim(claims, String(node.configEpoch), node.id, node.slots.bitmap, name);
+        if (node.slots.size > 0) addClaim(claims, String(node.configEpoch), node.id, node.slots.bitmap, name);
       }
     }
     for (const [epoch, sameEpoch] of claims) {
@@ -59,7 +58,8 @@ export function checkSlotOwners(scene: Scene): void {
         for (const b of seen.slice(index + 1)) {
           if (a.owner === b.owner) continue;
           const slot = [...new SlotSet(a.bitmap).intersection(new SlotSet(b.bitmap))].find(
-            (shared) => !isExempt(shared, a.owner, b.owner) &&
+            (shared) =>
+              !isExempt(shared, a.owner, b.owner) &&
               !imports.explain(shared, epoch, a.owner, b.owner) &&
               !imports.explain(shared, epoch, b.owner, a.owner),
           );

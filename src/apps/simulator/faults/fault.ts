@@ -64,8 +64,8 @@ export type Procedure =
   | GrayTrial;
 
 export interface LayoutGoal {
- readonly shardCount: number;
- readonly machines: readonly string[];
+  readonly shardCount: number;
+  readonly machines: readonly string[];
 }
 
 /** Ends a fault. */

@@ -8,7 +8,15 @@ import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
-import { describeFault, FOR_GOOD, losersOf, type Fault, type LayoutGoal, type OutageCause, type Undo } from './fault.js';
+import {
+  describeFault,
+  FOR_GOOD,
+  losersOf,
+  type Fault,
+  type LayoutGoal,
+  type OutageCause,
+  type Undo,
+} from './fault.js';
 import { NewIdentities } from './new-identities.js';
 import { setUpSentinelsAnew } from './new-sentinels.js';
 import { Relocations } from './relocations.js';
@@ -133,7 +141,8 @@ export class Injection {
     const { afterSnapshotMs, afterRewindMs, afterMoveMs } = fault;
     if (this.scene.isHealed) return;
     if (afterRewindMs !== undefined) this.scene.once('rewinding', () => this.postpone(fault, afterRewindMs));
-    else if (afterMoveMs !== undefined) this.scene.once('slots-leaving', () => this.postpone(fault, afterMoveMs));
+    else if (afterMoveMs !== undefined)
+      this.scene.once('slots-leaving', () => this.postpone(fault, afterMoveMs));
     else if (afterSnapshotMs === undefined) this.begin(fault);
     else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
   }
@@ -309,8 +318,8 @@ export class Injection {
         this.operators.moveWholeSlots(fault);
         return nothing;
       case 'layout-change':
- this.operators.changeLayout?.(fault);
- return nothing;
+        this.operators.changeLayout?.(fault);
+        return nothing;
       case 'reboot':
       case 'damage':
       case 'part-kill':

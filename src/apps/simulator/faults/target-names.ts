@@ -6,7 +6,9 @@ import {
   ACTIVE_MASTER,
   DECIDERS,
   MASTER,
-  MOST_REPLICAS, MOVE_SOURCE, MOVE_TARGET,
+  MOST_REPLICAS,
+  MOVE_SOURCE,
+  MOVE_TARGET,
   ONE_DECIDER,
   ONE_REPLICA,
   REPLICAS,
@@ -19,7 +21,7 @@ export class TargetNames {
   private readonly random: SeededRandom;
   private snapshotting: string | null = null;
   private rewinding: string | null = null;
- private move: { readonly source: string; readonly target: string } | null = null;
+  private move: { readonly source: string; readonly target: string } | null = null;
 
   /** @param master returns the name of the present master; null: there is no master */
   constructor(
@@ -48,9 +50,9 @@ export class TargetNames {
       case REWINDING:
         return this.rewinding ?? this.nameOf(ACTIVE_MASTER);
       case MOVE_SOURCE:
- return this.move?.source ?? this.nameOf(MASTER);
- case MOVE_TARGET:
- return this.move?.target ?? this.nameOf(MASTER);
+        return this.move?.source ?? this.nameOf(MASTER);
+      case MOVE_TARGET:
+        return this.move?.target ?? this.nameOf(MASTER);
       case SYNCHRONISING:
         return this.synchronising() ?? this.nameOf(ACTIVE_MASTER);
       default:

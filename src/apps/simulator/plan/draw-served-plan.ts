@@ -33,7 +33,7 @@ export function drawServedPlan(seed: string, given: Partial<PlannedMembers> = {}
     downAfterMs: oneOf(random, [500, 500, 1000]),
     startSpreadMs: oneOf(random, [0, 300]),
     acceptsLoss: random.chance(0.5),
- ...given,
+    ...given,
   };
   const chaosMs = between(random, 1500, 5000);
   const workload = { clients: 3, thinkMs: oneOf(random, [30, 60]), waitShare: 0, mixShare: 0 };

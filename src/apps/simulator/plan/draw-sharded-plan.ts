@@ -15,14 +15,21 @@ export function drawShardedPlan(seed: string, families?: readonly string[]): Ser
   const drawn = drawServedPlan(seed, { shape, shardCount, acceptsLoss: false });
   const durability = { acknowledgements: 1, exceedsPromise: false };
   // With up to twelve servers a run is expensive, so its clients are slower than those of a group.
- const workload = { ...drawn.workload, thinkMs: 100 };
-  const plan = withShardedOperator({ ...drawn, durability, workload, proxyClients: 1, proxyThinkMs: 300 }, families);
+  const workload = { ...drawn.workload, thinkMs: 100 };
+  const plan = withShardedOperator(
+    { ...drawn, durability, workload, proxyClients: 1, proxyThinkMs: 300 },
+    families,
+  );
   const faults = plan.faults
     // A founder that loses its disk may need an operator.
     .filter((fault) => !(fault.isFromStart && losesDisk(fault)))
     .map((fault) => ('part' in fault ? { ...fault, shard: between(random, 1, shardCount) } : fault));
   const victim = oneOf(random, machinesOf(plan.topology));
-  return { ...plan, changeEveryMs: plan.changeEveryMs && 1000, faults: faults.some(losesDisk) ? faults.map((fault) => confinedTo(victim, fault)) : faults };
+  return {
+    ...plan,
+    changeEveryMs: plan.changeEveryMs && 1000,
+    faults: faults.some(losesDisk) ? faults.map((fault) => confinedTo(victim, fault)) : faults,
+  };
 }
 
 function losesDisk(fault: Fault): boolean {

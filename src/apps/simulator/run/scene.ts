@@ -180,7 +180,7 @@ export class Scene extends EventEmitter<SceneEvents> {
     this.histories = new Histories(this);
     const isServed = plan.kind === 'serve' && servedWorld !== null;
     this.served = isServed && !isSharded(plan) ? new ServedGroup(this, servedWorld, plan.topology) : null;
- this.machines = isServed ? (this.served ?? new ShardedGroup(this, servedWorld, plan.topology)) : null;
+    this.machines = isServed ? (this.served ?? new ShardedGroup(this, servedWorld, plan.topology)) : null;
     this.losses = plan.durability === undefined || isServed ? null : new DataLosses(this, plan.durability);
     this.mode = new DurableMode(this);
     this.on('acknowledged', (write) => (this.latestWrite = write));

@@ -106,7 +106,10 @@ export abstract class MemberTopology implements SimulatedTopology {
   }
 
   protected formsInTime(scene: Scene): boolean {
-    return this.served.holdsWithin(() => scene.violations.length > 0 || this.findProblem() === null, FORMATION_LIMIT_MS);
+    return this.served.holdsWithin(
+      () => scene.violations.length > 0 || this.findProblem() === null,
+      FORMATION_LIMIT_MS,
+    );
   }
 
   protected expectFormation(scene: Scene): void {
@@ -117,8 +120,8 @@ export abstract class MemberTopology implements SimulatedTopology {
   /** The administrator and the clients of a sidecar proxy, if the plan has them. */
   protected furtherClients(scene: Scene, tags?: readonly string[]): RunClient[] {
     const { proxyClients, changeEveryMs } = this.plan;
-const { roster } = this;
-const direct: RunClient[] = [];
+    const { roster } = this;
+    const direct: RunClient[] = [];
     if (changeEveryMs !== undefined) {
       const process = this.world.virtualWorld.createProcess('administrator');
       direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
@@ -150,5 +153,4 @@ const direct: RunClient[] = [];
     );
     return behind < 0 ? null : `${hosts[behind]} does not have the whole stream of its master`;
   }
-
 }

@@ -32,7 +32,7 @@ export class ServedGroup extends ServedMachines {
   private service: { readonly sinceMs: number; last: Write } | null = null;
 
   constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
- super(scene, world, plan);
+    super(scene, world, plan);
     this.losses = new ExcusedLosses(scene);
     this.awayMs = 2 * plan.downAfterMs + 1000;
     const group = groupMachinesOf(plan);
@@ -65,8 +65,8 @@ export class ServedGroup extends ServedMachines {
   }
 
   excuseOf(write: Write): Excuse | null {
- return this.losses.excuseOf(write);
-}
+    return this.losses.excuseOf(write);
+  }
 
   /** Begins anew with members that are all in order. */
   watch(group: readonly string[], bystanders: readonly string[], witnesses: readonly string[]): void {
@@ -78,9 +78,9 @@ export class ServedGroup extends ServedMachines {
   }
 
   override noteChange(): void {
- super.noteChange();
- this.service = null;
-}
+    super.noteChange();
+    this.service = null;
+  }
 
   notePowerLoss(machine: WatchedMachine): void {
     if (!machine.hasServer) this.scene.emit('files-lost', machine.name, 'unsynced');
@@ -161,8 +161,8 @@ export class ServedGroup extends ServedMachines {
   }
 
   protected override get allMachines(): readonly WatchedMachine[] {
- return [...this.group, ...this.bystanders];
-}
+    return [...this.group, ...this.bystanders];
+  }
 
   protected follow(): void {
     const { nowMs } = this.scene;

@@ -24,10 +24,13 @@ export class ServedTopology extends MemberTopology {
 
   build(scene: Scene): void {
     const { roster } = this;
- const { topology, faults } = this.plan;
- this.startMembers();
+    const { topology, faults } = this.plan;
+    this.startMembers();
     // A founder that has lost its disk before anybody had copied it leaves a group without data, which waits for an operator.
-    if (!this.formsInTime(scene) && faults.some(({ kind, isFromStart }) => isFromStart && kind === 'replacement'))
+    if (
+      !this.formsInTime(scene) &&
+      faults.some(({ kind, isFromStart }) => isFromStart && kind === 'replacement')
+    )
       this.acceptLoss(scene);
     this.expectFormation(scene);
     const group = groupMachinesOf(topology);
@@ -82,7 +85,7 @@ export class ServedTopology extends MemberTopology {
   }
 
   protected findServerProblem(): string | null {
- const { roster } = this;
+    const { roster } = this;
     const size = roster.isCluster ? SHARD_SIZE : roster.members.length;
     for (let first = 0; first < roster.members.length; first += size) {
       const problem = this.findReplicationProblem(roster.members.slice(first, first + size));

@@ -245,14 +245,24 @@ export class ServedWorld {
   order(host: string, order: Order, subject?: string, password?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     let outcome: string | null | undefined;
-    this.sendOrder(process, host, { order, subject, password, timeoutMs: ORDER_MS }, (refusal) => (outcome = refusal));
+    this.sendOrder(
+      process,
+      host,
+      { order, subject, password, timeoutMs: ORDER_MS },
+      (refusal) => (outcome = refusal),
+    );
     this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
     process.exit(0);
     return outcome ?? null;
   }
 
   /** As {@link order}, without letting time pass. */
-  sendOrder(process: VirtualProcess, host: string, { order, subject, password, timeoutMs }: OrderRequest, done: (refusal: string | null) => void): void {
+  sendOrder(
+    process: VirtualProcess,
+    host: string,
+    { order, subject, password, timeoutMs }: OrderRequest,
+    done: (refusal: string | null) => void,
+  ): void {
     const { hash } = process;
     const { options, passwords } = this.machine(host);
     const connection = new ClientConnection(process, {

@@ -26,7 +26,7 @@ export class ClusterClient extends WorkloadClient {
     process: VirtualProcess,
     private readonly nodes: readonly string[],
     tags = TAGS,
- private readonly seedPort = NODE_PORT,
+    private readonly seedPort = NODE_PORT,
   ) {
     super(scene, process, {
       drawTag: () => tags[process.random.integer(tags.length)],

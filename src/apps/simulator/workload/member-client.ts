@@ -15,7 +15,7 @@ export class MemberClient extends WorkloadClient {
     scene: Scene,
     process: VirtualProcess,
     private readonly hosts: () => readonly string[],
- tags?: readonly string[],
+    tags?: readonly string[],
   ) {
     super(scene, process, {
       drawTag: tags && (() => oneOf(process.random, tags)),

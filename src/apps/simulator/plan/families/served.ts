@@ -305,4 +305,14 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
 ];
 
 /** Those that also apply with `--shards`. */
-export const MACHINE_FAMILIES: readonly Family<ServedPlan>[] = [defaultTimes, sequences, lastingFaults, nameOutages, outages, formations, proxy, administration, knobs];
+export const MACHINE_FAMILIES: readonly Family<ServedPlan>[] = [
+  defaultTimes,
+  sequences,
+  lastingFaults,
+  nameOutages,
+  outages,
+  formations,
+  proxy,
+  administration,
+  knobs,
+];

@@ -64,7 +64,10 @@ export class LayoutOperator {
   }
 
   private step(): void {
-    const { goal, group: { layout } } = this;
+    const {
+      goal,
+      group: { layout },
+    } = this;
     this.process.timers.after(STEP_MS, () => this.step());
     if (goal === null || layout === null || this.openRequests > 0) return;
     const { shardCount } = goal;
@@ -90,7 +93,12 @@ export class LayoutOperator {
       const target = masters.find(({ shard }) => shard.number === wantedOwnerOf(first));
       if (first < 0 || target === undefined) continue;
       let end = first;
-      while (end - first < BATCH_SLOTS && owners[end] === number && wantedOwnerOf(end) === target.shard.number) end++;
+      while (
+        end - first < BATCH_SLOTS &&
+        owners[end] === number &&
+        wantedOwnerOf(end) === target.shard.number
+      )
+        end++;
       this.move(source, target, first, end - 1);
     }
   }
@@ -123,13 +131,19 @@ export class LayoutOperator {
     const range = ['SLOTSRANGE', String(first), String(last)];
     this.moves.push({ first, last, target: target.shard.number });
     this.openRequests++;
-    connection.ask(['CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', target.cluster.view.myself.id], (error, reply) => {
-      connection.close();
-      this.openRequests--;
-      const ends = [source, target].map(({ host, shard }) => `${host}/${shardName(shard)}`);
-      scene.emit('noted', `slots ${first}-${last} from ${ends.join(' to ')}: ${error?.message ?? String(reply)}`);
-      if (reply === 'OK') scene.emit('slots-leaving', source.host, target.host);
-    });
+    connection.ask(
+      ['CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', target.cluster.view.myself.id],
+      (error, reply) => {
+        connection.close();
+        this.openRequests--;
+        const ends = [source, target].map(({ host, shard }) => `${host}/${shardName(shard)}`);
+        scene.emit(
+          'noted',
+          `slots ${first}-${last} from ${ends.join(' to ')}: ${error?.message ?? String(reply)}`,
+        );
+        if (reply === 'OK') scene.emit('slots-leaving', source.host, target.host);
+      },
+    );
   }
 
   private order(order: 'change-layout' | 'finish-layout', subject?: string): void {

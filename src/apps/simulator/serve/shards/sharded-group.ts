@@ -1,5 +1,10 @@
 /** The ground truth about a group with `--shards`: which shards must serve, and which writes may be lost. */
-import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../../../../member/model/layout.js';
+import {
+  hostsOf,
+  shardedLayoutOf,
+  type NamedShard,
+  type ShardedLayout,
+} from '../../../../member/model/layout.js';
 import { shortName } from '../../../../member/model/member-list.js';
 import type { PlannedMembers } from '../../plan/plan.js';
 import { groupOf, machinesOf, PROXY } from '../../plan/server-names.js';
@@ -69,7 +74,8 @@ export class ShardedGroup extends ServedMachines {
       const present = hosts.filter((each) => each !== missing);
       const parties = [PROXY, ...present.map(({ name }) => name)];
       return present.every(
-        ({ name, isUp, state }) => isUp && state === 'whole' && parties.every((other) => this.areLinked(name, other)),
+        ({ name, isUp, state }) =>
+          isUp && state === 'whole' && parties.every((other) => this.areLinked(name, other)),
       );
     });
   }
@@ -111,7 +117,7 @@ export class ShardedGroup extends ServedMachines {
       const since = isPlacedHere ? shard.since : null;
       if (since !== (this.generations.get(name) ?? since)) this.removedServers.add(name);
       if (since === null) this.generations.delete(name);
- else this.generations.set(name, since);
+      else this.generations.set(name, since);
       if (!isRunning && this.removedServers.delete(name)) this.scene.emit('files-lost', name, 'all');
     }
   }

@@ -109,7 +109,9 @@ export class ShardedTopology extends MemberTopology {
     for (const { name, view } of views) {
       if (view.slotsInDoubt !== null || view.migratingTo.size + view.importingFrom.size > 0)
         return `${name} has slots in transit`;
-      const unknown = views.find(({ view: { myself } }) => view.find(myself.id)?.slots.equals(myself.slots.bitmap) !== true);
+      const unknown = views.find(
+        ({ view: { myself } }) => view.find(myself.id)?.slots.equals(myself.slots.bitmap) !== true,
+      );
       if (unknown !== undefined) return `${name} does not know the slots of ${unknown.name}`;
     }
     return null;
@@ -118,7 +120,8 @@ export class ShardedTopology extends MemberTopology {
   private judge(scene: Scene, probe: Probe): void {
     const { group } = this;
     const { client } = probe;
-    if (client.acknowledged.size > probe.acknowledgedCount || !this.mustServe(client)) probe.owedSinceMs = scene.nowMs;
+    if (client.acknowledged.size > probe.acknowledgedCount || !this.mustServe(client))
+      probe.owedSinceMs = scene.nowMs;
     probe.acknowledgedCount = client.acknowledged.size;
     const outageMs = scene.nowMs - Math.max(probe.owedSinceMs, group.changedMs);
     if (outageMs <= group.outageLimitMs || scene.violations.length > 0) return;
@@ -129,6 +132,8 @@ export class ShardedTopology extends MemberTopology {
   }
 
   private mustServe({ key }: ServedClient): boolean {
-    return this.operator?.shardsNeededFor(keySlot(key)).every((shard) => this.group.mustServe(shard)) === true;
+    return (
+      this.operator?.shardsNeededFor(keySlot(key)).every((shard) => this.group.mustServe(shard)) === true
+    );
   }
 }

@@ -236,7 +236,8 @@ function isLinkedUnder({ address, problem }: Peer, groups: Scene['groups']): boo
     if (answer === null || answer.atMs < (problem?.sinceMs ?? 0)) return false;
     const line = [...answer.info.values()].find((value) => value.startsWith(start));
     // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
-    const silentSeconds = problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
+    const silentSeconds =
+      problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
     return line !== undefined && (numberIn(fieldsOfValue(line), 'lag') ?? Infinity) + 1 < silentSeconds;
   });
 }
