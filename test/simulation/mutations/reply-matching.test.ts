@@ -9,10 +9,10 @@ import { withOperator } from '../../../src/apps/simulator/plan/families/index.js
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 
-const SEEDS = 80;
+const SEEDS = 150;
 
 const randomPlan = (seed: string) =>
-  withOperator(drawDurablePlan('sentinel', seed, 'promised'), ['proxy', 'knobs']);
+  withOperator(drawDurablePlan('sentinel', seed, 'promised'), ['proxy', 'lost-replies', 'knobs']);
 
 /** A PING that is sent while the session opens gets no sequence number. */
 function uncountedPing(onSkipped?: (session: ProxySession, sequence: CommandSequence) => void): Patch[] {

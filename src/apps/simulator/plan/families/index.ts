@@ -11,6 +11,7 @@ import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
 import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
+import { lostReplies } from './lost-replies.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
@@ -44,6 +45,7 @@ export const FAMILIES: readonly Family[] = [
   downWhenRefused,
   shardElections,
   proxy,
+  lostReplies,
   outages,
   hangingDisks,
   absences,
