@@ -12,6 +12,7 @@ import type { Family } from './family.js';
 import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
 import { layoutChanges } from './layout-changes.js';
+import { lostReplies } from './lost-replies.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
@@ -45,6 +46,7 @@ export const FAMILIES: readonly Family[] = [
   downWhenRefused,
   shardElections,
   proxy,
+  lostReplies,
   outages,
   hangingDisks,
   absences,
