@@ -113,6 +113,11 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     return this.closed;
   }
 
+  /** @internal The server has accepted the connection, and the TLS handshake is in progress. */
+  get isShakingHands(): boolean {
+    return this.link.isShakingHands;
+  }
+
   /** True while a command has no reply yet. */
   get hasQuestions(): boolean {
     return this.pending.size > 0;

@@ -1,6 +1,7 @@
 /** A network whose outgoing connections are TLS connections, so that the code above it needs to know nothing of TLS. */
 import type { Address, ConnectionHandler, Network, Timer } from '../base/platform/platform.js';
 import { TlsError, type TlsClientSettings, type TlsProblem } from '../base/platform/tls.js';
+import { formatAddress } from './address.js';
 import type { ClientPlatform } from './connection.js';
 import { ExplainingHandler, withConnect } from './explaining-handler.js';
 import { speaks } from './peer-protocol.js';
@@ -23,9 +24,13 @@ const LONG_HANDSHAKE_MS = 250;
 
 export function tlsNetwork(machine: ClientPlatform, options: TlsNetworkOptions): Network {
   const { network } = machine;
+  // A long handshake with one of these means that it is busy, and a further connection would add to its load.
+  const tlsPeers = new Set<string>();
   return withConnect(network, (address, connectOptions, owner) => {
-    const handler = new TlsHandler(owner, options);
-    if (options.examines === true) handler.examineLater(machine, address);
+    const name = formatAddress(address);
+    const isExamined = options.examines === true && !tlsPeers.has(name);
+    const handler = new TlsHandler(owner, options, isExamined ? () => tlsPeers.add(name) : null);
+    if (isExamined) handler.examineLater(machine, address);
     return handler.connect(network, address, { ...connectOptions, tls: options.settings });
   });
 }
@@ -37,6 +42,7 @@ class TlsHandler extends ExplainingHandler {
   constructor(
     owner: ConnectionHandler,
     private readonly options: TlsNetworkOptions,
+    private readonly onHandshake: (() => void) | null,
   ) {
     super(owner);
   }
@@ -53,6 +59,7 @@ class TlsHandler extends ExplainingHandler {
 
   override onConnect(): void {
     this.timer?.cancel();
+    this.onHandshake?.();
     super.onConnect();
   }
 

@@ -224,6 +224,14 @@ export class Cluster implements BusHandler {
     return this.parts.deadMasters.quickRetryMs(node);
   }
 
+  mayRetrySlowly({ membership, shardId, health }: KnownNode): boolean {
+    return (
+      this.view.electsInShard &&
+      membership === 'member' &&
+      (shardId !== this.view.myself.shardId || health !== 'alive')
+    );
+  }
+
   /** Returns the next deadline. */
   private runDue(): number {
     this.server.beginTurn();

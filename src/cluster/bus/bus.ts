@@ -10,6 +10,8 @@ import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
 
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
+/** When a machine with many shards is down, each server of the other machines tries each of its servers. */
+const SLOW_RETRY_MS = 2000;
 
 /** The limit of a link that a peer has opened. It carries only replies to PINGs, and anybody can send those. */
 const MOST_UNREAD_REPLY_BYTES = 4 * 1024 * 1024;
@@ -24,6 +26,8 @@ export interface BusHandler {
   onLinkBroken(node: KnownNode, error: Error | null): void;
   /** The wait before the next attempt after {@link onLinkBroken}; null: the usual one. */
   quickRetryMs(node: KnownNode): number | null;
+  /** No election depends on the link to this node. */
+  mayRetrySlowly(node: KnownNode): boolean;
 }
 
 export interface BusParts {
@@ -118,6 +122,7 @@ export class Bus implements BusLinkHandler {
   bind(link: BusLink, node: KnownNode): void {
     this.dropFrom(node);
     link.node = node;
+    if (this.retries.has(node) && this.parts.handler.mayRetrySlowly(node)) this.connect(node);
   }
 
   /** Sends a message at the end of this turn at the latest. */
@@ -208,6 +213,7 @@ export class Bus implements BusLinkHandler {
       this.connect(node);
     };
     handler.onLinkBroken(node, error);
-    this.retries.set(node, timers.after(handler.quickRetryMs(node) ?? (lived ? 0 : RETRY_MS), retry));
+    const retryMs = handler.mayRetrySlowly(node) ? SLOW_RETRY_MS : RETRY_MS;
+    this.retries.set(node, timers.after(handler.quickRetryMs(node) ?? (lived ? 0 : retryMs), retry));
   }
 }

@@ -28,6 +28,8 @@ import {
 import { tunnelHeader } from './tunnel.js';
 
 const RELAYS_PER_SEARCH = 3;
+/** Searches add to the load of a server that is only slow. The next one waits for so many of its response times. */
+const SLOW_SERVER_BACKOFF = 10;
 /** The direct path must pass so many probes in a row, because it may be flapping. */
 const PROBES_BEFORE_RETURN = 5;
 
@@ -95,7 +97,8 @@ export class Detours implements Network {
     if (paths.length === 0) return void this.searches.delete(name);
     const { clock } = this.context.platform;
     const beganMs = clock.monotonicMs();
-    const repeat = (): void => this.after(DETOUR_DELAY_MS, () => this.search(server));
+    const repeat = (backoffMs = 0): void =>
+      this.after(Math.max(DETOUR_DELAY_MS, Math.ceil(backoffMs)), () => this.search(server));
     let failures = 0;
     let isFound = false;
     for (const path of paths)
@@ -104,9 +107,10 @@ export class Detours implements Network {
         if (!works || isFound) return;
         isFound = true;
         // The server may have been busy or down until now, so the present path gets another chance.
-        this.probe(present, server, PATH_GRACE_MS + clock.monotonicMs() - beganMs, (stillWorks) => {
+        const foundMs = clock.monotonicMs();
+        this.probe(present, server, PATH_GRACE_MS + 2 * (foundMs - beganMs), (stillWorks) => {
           if (!stillWorks) this.take(path, server);
-          repeat();
+          repeat(stillWorks ? SLOW_SERVER_BACKOFF * (clock.monotonicMs() - foundMs) : 0);
         });
       });
   }

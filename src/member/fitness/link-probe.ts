@@ -130,6 +130,8 @@ export class LinkProbe {
   }
 
   private repeat(): void {
+    // A server that is late with one handshake must not get more of them.
+    if (this.connections.some(({ isShakingHands }) => isShakingHands)) return;
     const connection = this.connect();
     this.send(connection, false, () => {
       this.heardAtMs = this.nowMs;

@@ -35,6 +35,7 @@ const LF = 10;
 /** A master sends at least a newline each second before a snapshot. A large value may interrupt the snapshot for longer. */
 const DEAD_HANDSHAKE_MS = 2000;
 const DEAD_TRANSFER_MS = 10_000;
+const DEAD_TLS_HANDSHAKE_MS = 8000;
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
@@ -284,6 +285,9 @@ export class MasterLink {
     const { state } = this;
     const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
     if (state.kind === 'transfer') return !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS;
+    // A master that is short of CPU time would never complete a TLS handshake that begins again and again.
+    if (state.kind === 'connecting' && state.connection.isTls && state.connection.remoteAddress !== '')
+      return silentMs > DEAD_TLS_HANDSHAKE_MS;
     return !this.isUp && state.kind !== 'waiting' && silentMs > DEAD_HANDSHAKE_MS;
   }
 

@@ -1,5 +1,5 @@
 /** Durable shards with `cluster-shard-elections`, on bare nodes. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ReplyError } from '../../../src/client/reply.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
@@ -211,4 +211,16 @@ it('the PINGs of an idle node do not grow with the number of shards', () => {
     return pings() - before;
   });
   expect(many).toBeLessThan(1.2 * few);
+});
+
+it('a server rarely tries a dead server of another shard, and links to it as soon as it is back', () => {
+  const { world } = new Shards(2);
+  const { bus, view } = world.cluster('m1');
+  const node = view.find(world.id('r2-1'))!;
+  const connect = vi.spyOn(bus, 'connect');
+  world.kill('r2-1');
+  world.advance(4500);
+  expect(connect.mock.calls.length).toBeLessThan(5);
+  world.restart('r2-1');
+  world.until(() => bus.isConnectedTo(node), 500);
 });

@@ -1,16 +1,22 @@
 /** Asks the nodes of a cluster for their views. Each node has one question at a time, so a node that hangs delays no other. */
+import { isError } from '../../../base/platform/is-error.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import { ClusterQuery } from '../../../client/cluster-query.js';
+import { ReplyError } from '../../../client/reply.js';
 import type { ProxyContext } from '../../context.js';
 
 const TIMEOUT_MS = 1000;
+/** A failed connection is expensive with TLS, so routine questions skip that node for this time. */
+const RETRY_MS = 250;
 
 type Answer = Error | readonly NodeView[];
 
 interface Asked {
   readonly query: ClusterQuery;
   isAwaited: boolean;
+  failures: number;
+  retryAtMs: number;
   /** They wait for a question that has not been sent. */
   callbacks: ((answer: Answer) => void)[];
 }
@@ -30,16 +36,22 @@ export class NodePoll {
     const node = this.nodes.get(name) ?? {
       query: new ClusterQuery(platform, address, credentials, TIMEOUT_MS),
       isAwaited: false,
+      failures: 0,
+      retryAtMs: 0,
       callbacks: [],
     };
     this.nodes.set(name, node);
     if (callback !== undefined) node.callbacks.push(callback);
-    if (node.isAwaited) return;
+    if (node.isAwaited || (node.callbacks.length === 0 && platform.clock.monotonicMs() < node.retryAtMs))
+      return;
     const callbacks = node.callbacks.splice(0);
     node.isAwaited = true;
     node.query.ask((answer) => {
       if (this.nodes.get(name) !== node) return;
       node.isAwaited = false;
+      node.failures = isError(answer) && !(answer instanceof ReplyError) ? node.failures + 1 : 0;
+      // A change of role closes the connection once.
+      node.retryAtMs = node.failures > 1 ? platform.clock.monotonicMs() + RETRY_MS : 0;
       this.onAnswer(address, answer);
       for (const each of callbacks) each(answer);
       if (node.callbacks.length > 0) this.ask(address);
