@@ -228,8 +228,7 @@ export class PeerStream {
     this.answeredAtMs = platform.clock.monotonicMs();
     const isFirst = this.clockBaseMs === null;
     if (isFirst || this.roundTripMs < CLOCK_SAMPLE_LIMIT_MS)
-      if (this.clockBaseMs === null && this.owner.topic === undefined) this.owner.onChange();
-    this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
+      this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
     if (isFirst && this.owner.topic === undefined) this.owner.onChange();
     if (pong.offset !== null && pong.offset !== contact.report.server?.offset)
       this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
