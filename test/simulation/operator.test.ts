@@ -91,13 +91,14 @@ describe('the families', () => {
   });
 
   it.each(FAMILIES.map(({ name }) => name))('%s adds to a plan and keeps its faults', (name) => {
-    const changed = plans.map((plan) => withOperator(plan, [name]));
-    expect(changed).not.toEqual(plans);
+    const before = plans.map((plan) => withOperator(plan, name === 'lost-replies' ? ['proxy'] : []));
+    const changed = before.map((plan) => withOperator(plan, [name]));
+    expect(changed).not.toEqual(before);
     changed.forEach(({ faults }, index) => {
       // Some plans have nothing but outages of names, so that nothing justifies a failover.
       const hasOnlyOutages =
         name === 'names' && faults.every(({ kind }) => kind === 'look-ups' || kind === 'cut');
-      if (!hasOnlyOutages) expect(faults).toEqual(expect.arrayContaining([...plans[index]!.faults]));
+      if (!hasOnlyOutages) expect(faults).toEqual(expect.arrayContaining([...before[index]!.faults]));
     });
   });
 

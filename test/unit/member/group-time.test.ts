@@ -77,3 +77,12 @@ test.each(['ab', 'ba'])('a cold start of %s with disputed clocks waits for the t
 test('disputed clocks do not stop a majority for good', () => {
   expect(call(coldStart('ab'), 'a', 'SET', 'key', '1')).toBe('OK');
 });
+
+test('a delayed heartbeat is not taken for a wrong clock', () => {
+  const world = formed(THREE);
+  world.advance(3000);
+  const peers = world.machine('a').member!['peers'];
+  const other = world.machine('b').member!.report.name;
+  world.machine('b').process.stall(1800);
+  expect(world.holdsWithin(() => Math.abs(peers.clockOffsetMs(other) ?? Infinity) > 100, 3000)).toBe(false);
+});

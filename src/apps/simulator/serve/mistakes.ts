@@ -25,7 +25,7 @@ export const MISTAKES = {
     const renamed = (hosts: readonly string[] = []): string[] => hosts.map((host) => names.get(host) ?? host);
     const list = { members: renamed(options.members), witnesses: renamed(options.witnesses) };
     for (const [host, copy] of names) startCopy(world, host, copy, list);
-    return withOutsiders(world, renamed(originals), 'A member has a copied folder');
+    return withOutsiders(world, renamed(originals), 'A member has a copied data directory');
   },
   'copy of one folder': (world, victim) => {
     const { members, witnesses = [] } = world.machine(victim).options;
@@ -33,12 +33,12 @@ export const MISTAKES = {
     const renamed = (hosts: readonly string[]): string[] =>
       hosts.map((host) => (host === victim ? copy : host));
     startCopy(world, victim, copy, { members: renamed(members), witnesses: renamed(witnesses) });
-    return withOutsiders(world, [copy], 'A member has a copied folder');
+    return withOutsiders(world, [copy], 'A member has a copied data directory');
   },
   'cloned machine': (world, victim) => {
     const clone = outsiderFor(world, victim);
     startCopy(world, victim, clone, { self: victim });
-    return withOutsiders(world, [clone], 'A member has a copied folder');
+    return withOutsiders(world, [clone], 'A member has a copied data directory');
   },
   'list of one': (world, victim) => {
     const { options } = world.machine(victim);
@@ -49,7 +49,7 @@ export const MISTAKES = {
     };
     restart({ members: [victim], witnesses: [], isCluster: false });
     return {
-      trouble: { hosts: [victim], title: 'A member has a wrong list' },
+      trouble: { hosts: [victim], title: 'A member has the wrong member list' },
       outsiders: [],
       mend: () => restart({}),
     };
