@@ -6,7 +6,7 @@ import { NO_TAG } from '../../../src/base/resp/reply-tags.js';
 import { ReplyTagger } from '../../../src/instance/sessions/reply-tagger.js';
 import { drawDurablePlan } from '../../../src/apps/simulator/plan/draw-durable-plan.js';
 import { withOperator } from '../../../src/apps/simulator/plan/families/index.js';
-import { testMutations } from './mutation.js';
+import { simulate, testMutationsWith, type Runner } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 
 const SEEDS = 150;
@@ -60,7 +60,11 @@ function uncountedPingWithoutChecks(): Patch[] {
   );
 }
 
-testMutations([
+/** Without this knob hardly any value is too large for the proxy, so such a seed is not worth its time. */
+const simulateIfShrunk: Runner<ReturnType<typeof randomPlan>> = (plan) =>
+  plan.knobs?.proxyClientBytes === undefined ? null : simulate(plan);
+
+testMutationsWith(simulateIfShrunk, [
   {
     name: 'the proxy does not count a PING while a session opens, and nothing verifies the replies',
     apply: uncountedPingWithoutChecks,

@@ -216,7 +216,7 @@ it('the PINGs of an idle node do not grow with the number of shards', () => {
 it('a server rarely tries a dead server of another shard, and links to it as soon as it is back', () => {
   const { world } = new Shards(2);
   const { bus, view } = world.cluster('m1');
-  const node = view.find(world.id('r2-1'))!;
+  const node = view.find(world.cluster('r2-1').view.myself.id)!;
   const connect = vi.spyOn(bus, 'connect');
   world.kill('r2-1');
   world.advance(4500);
