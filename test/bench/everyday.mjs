@@ -2,8 +2,10 @@
  * Measures the CPU time and the waits at a load far below saturation: lone requests on 20 connections, half of them writes.
  * Three members of `vedette serve` stand beside three stock servers with logs, three sentinels and HAProxy, and beside a proxy,
  * a master and one replica in bare Node. All their processes count. It needs Linux, python3 and haproxy.
+ * With `appendfsync always` three members of etcd take part too, if it is installed.
  *
- *   npm run bench -- everyday [--stock valkey-server] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
+ *   npm run bench -- everyday [--stock valkey-server] [--etcd etcd] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
+ *                             [--cases defaults,always,rewrite]
  *
  * The sides take turns. A wait counts from the moment at which its request was due. For the last case the groups get `--keys` further
  * keys, and their masters rewrite the log without a break.
@@ -15,20 +17,31 @@ import { fileURLToPath } from 'node:url';
 import { executablePath } from '../../dist/apps/topologies/programs.js';
 import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { MeasuredGroup } from './against/measured-group.mjs';
+import { etcdVersion, startEtcd } from './everyday/etcd.mjs';
 import { Connection } from './support/connection.mjs';
 import * as harness from './support/harness.mjs';
 import { startHaproxy } from './support/proxies.mjs';
 
 const { cpuNs, engineOf, median, percentiles, platform, printTable, run, until, using, withPool } = harness;
 const options = harness.readOptions({
-  ...{ stock: 'valkey-server', rate: 2000, 'warm-up': 60 },
-  ...{ seconds: 5, rounds: 4, keys: 500_000 },
+  ...{ stock: 'valkey-server', etcd: 'etcd', rate: 2000, 'warm-up': 60 },
+  ...{ seconds: 5, rounds: 4, keys: 500_000, cases: ['defaults', 'always', 'rewrite'] },
 });
 const pathOf = (name) => fileURLToPath(new URL(`everyday/${name}`, import.meta.url));
 
-async function load({ host = '127.0.0.1', port, password = '', processes }, seconds = options.seconds) {
+async function load(side, seconds = options.seconds) {
+  const { protocol = 'resp', host = '127.0.0.1', port, password = '', processes } = side;
   const beforeNs = cpuNs(...processes);
-  const { stdout } = await run('python3', pathOf('load.py'), host, port, password, options.rate, seconds);
+  const { stdout } = await run(
+    'python3',
+    pathOf('load.py'),
+    protocol,
+    host,
+    port,
+    password,
+    options.rate,
+    seconds,
+  );
   return { percent: (cpuNs(...processes) - beforeNs) / 1e7 / seconds, waitsMs: JSON.parse(stdout) };
 }
 
@@ -97,13 +110,20 @@ async function measureAll(pool, group, topology, bare) {
     Promise.all([administrator, ...topology.servers].map((each) => each.call('CONFIG', 'SET', ...words)));
   await configure('auto-aof-rewrite-percentage', '0');
   await Promise.all([ours, bare].map((side) => load(side, options['warm-up'])));
-  const rows = await compare('defaults', [stock, ours, bare]);
-  await configure('appendfsync', 'always');
-  rows.push(...(await compare('appendfsync always', [stock, ours])));
-  await configure('appendfsync', 'everysec');
-  for (const { master } of [stock, ours])
-    await master.sendEach(options.keys, 1000, (n) => [['SET', `kept:${n}`, String(n).padEnd(200, 'v')]]);
-  rows.push(...(await compare('rewrite', [stock, ours], loadDuringRewrites)));
+  const rows = options.cases.includes('defaults') ? await compare('defaults', [stock, ours, bare]) : [];
+  if (options.cases.includes('always')) {
+    await configure('appendfsync', 'always');
+    const compareWith = (...others) => compare('appendfsync always', [stock, ours, ...others]);
+    const hasEtcd = (await etcdVersion(options.etcd)) !== null;
+    if (!hasEtcd) console.error(`Skipping etcd, because ${options.etcd} is not installed.`);
+    rows.push(...(await (hasEtcd ? using(startEtcd(pool, options.etcd), compareWith) : compareWith())));
+    await configure('appendfsync', 'everysec');
+  }
+  if (options.cases.includes('rewrite')) {
+    for (const { master } of [stock, ours])
+      await master.sendEach(options.keys, 1000, (n) => [['SET', `kept:${n}`, String(n).padEnd(200, 'v')]]);
+    rows.push(...(await compare('rewrite', [stock, ours], loadDuringRewrites)));
+  }
   for (const { master } of [stock, ours]) master.close();
   printTable(`${options.rate} requests a second; waits in ms`, rows);
 }
