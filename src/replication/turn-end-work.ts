@@ -10,6 +10,7 @@ import type { Replication } from './replication.js';
 export class TurnEndWork {
   private hasNewStreamBytes = false;
   private needsAcks = false;
+  private isAckRequested = false;
   private needsSnapshotCheck = false;
   private hasProgress = false;
 
@@ -31,6 +32,11 @@ export class TurnEndWork {
   requestAcks(): void {
     this.needsAcks = true;
     this.server.scheduleTurnEnd();
+  }
+
+  /** The master has sent REPLCONF GETACK to this member of a durable group. */
+  noteAckRequest(): void {
+    this.isAckRequested = true;
   }
 
   /** A replica may be waiting for a snapshot. */
@@ -65,12 +71,13 @@ export class TurnEndWork {
     replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
-      replication.batches.feed();
+      replication.batches.feed(acknowledged.lateReplyMs);
     }
     // The clients of a durable group's master wait for this.
     if (role === null || !acknowledged.group.isEnabled) return;
     replication.group.onApplied(history.offset);
-    role.acknowledgeProgress();
+    role.acknowledgeProgress(server.heldReplies.awaitsLog && !this.isAckRequested);
+    this.isAckRequested = false;
   };
 
   /** {@link BeforeRepliesRank.ReplicationProgress} */

@@ -103,8 +103,9 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       return;
     }
     if (option === 'getack') {
-      // A member of a durable group acknowledges at the end of the turn anyway.
-      if (!replication.acknowledged.group.isEnabled) replication.role?.acknowledge();
+      // A member of a durable group acknowledges at the end of the turn.
+      if (replication.acknowledged.group.isEnabled) replication.turnEnd.noteAckRequest();
+      else replication.role?.acknowledge();
       return;
     }
     if (option === 'group-member') {

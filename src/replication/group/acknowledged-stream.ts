@@ -25,7 +25,7 @@ import {
 import { disconnectDataClients } from './former-clients.js';
 import { Lease } from './lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
-import { REQUEST_INTERVAL_MS } from './times.js';
+import { LATE_REPLY_MS, REQUEST_INTERVAL_MS } from './times.js';
 
 /** The state of the group that the acknowledgement of writes depends on. */
 export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
@@ -87,6 +87,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private leadingSinceMs = Infinity;
   private leaseAgeMs = Infinity;
   private progressedAtMs = -Infinity;
+  /** As {@link reachedOffset}, but regardless of this master's own files. */
+  private quorumOffset = 0;
   /** The most that a replica had received of an incomplete write when the timeout was last checked. */
   private receivedOffset = 0;
   private isRequested = false;
@@ -112,6 +114,11 @@ export class AcknowledgedStream implements ReplicaConfirmation {
 
   get confirmedMs(): number {
     return this.lease.confirmedMs;
+  }
+
+  /** A reply that has waited this long suggests a stalled replica. With `appendfsync always` a write normally waits for up to two fsyncs. */
+  get lateReplyMs(): number {
+    return this.countsDisks ? Math.max(LATE_REPLY_MS, 2 * this.lease.usualRoundTripMs) : LATE_REPLY_MS;
   }
 
   /** Whether the promises of the replicas hold at this moment. */
@@ -181,12 +188,16 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     members.measure(group, this.replicas.list, this.countsDisks);
     if (group.isLeading) {
       this.leadingSinceMs = Math.min(this.leadingSinceMs, this.nowMs);
-      const reachedOffset = Math.min(members.reachedOffset, stream.offset, group.limitOffset);
+      const quorumOffset = Math.min(members.reachedOffset, stream.offset);
+      const reachedOffset = Math.min(quorumOffset, group.limitOffset);
       if (reachedOffset > this.reachedOffset) {
         this.reachedOffset = reachedOffset;
         this.progressedAtMs = this.nowMs;
-        // The times of fsyncs vary, so there all replicas compete for each write.
-        this.replicas.chooseSpares(this.countsDisks ? -1 : reachedOffset);
+      }
+      // By the end of the master's own fsync all replicas may have answered, and none would be spare.
+      if (quorumOffset > this.quorumOffset) {
+        this.quorumOffset = quorumOffset;
+        this.replicas.chooseSpares(quorumOffset, this.countsDisks);
       }
       lease.noteReached(this.reachedOffset, this.nowMs);
     } else {
@@ -335,6 +346,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.leadingSinceMs = Infinity;
     this.isStillMaster = false;
     this.reachedOffset = 0;
+    this.quorumOffset = 0;
     this.receivedOffset = 0;
     this.knownOffset = 0;
     this.replicas.chooseSpares(-1);

@@ -15,6 +15,8 @@ const DRIFT_MARGIN = 0.1;
 const MOST_SAMPLES = 32;
 /** A renewal wakes all replicas, so it begins late: so many round trips and a margin before the end, but in the second half. */
 const RENEWAL_ROUND_TRIPS = 3;
+/** The weight of a new sample in the average, as in TCP. */
+const ROUND_TRIP_WEIGHT = 1 / 8;
 
 /** One moment on both clocks. The monotonic clock stands still while the machine is suspended; the wall clock may be set. */
 interface Moment {
@@ -36,6 +38,8 @@ export class Lease {
   readonly usableMs: number;
   /** The age at which a lease that is in use should be renewed. */
   renewalMs: number;
+  /** The moving average of the time from an append to its acknowledgement. */
+  usualRoundTripMs = 0;
 
   constructor(lengthMs: number) {
     this.usableMs = lengthMs * (1 - DRIFT_MARGIN);
@@ -64,7 +68,9 @@ export class Lease {
     const { samples, usableMs } = this;
     while (samples.length > 0 && samples.at(0).offset <= offset) {
       this.confirmed = samples.popFront() ?? this.confirmed;
-      const leadMs = RENEWAL_ROUND_TRIPS * (nowMs - this.confirmed.monotonicMs) + RENEWAL_MARGIN_MS;
+      const roundTripMs = nowMs - this.confirmed.monotonicMs;
+      this.usualRoundTripMs += (roundTripMs - this.usualRoundTripMs) * ROUND_TRIP_WEIGHT;
+      const leadMs = RENEWAL_ROUND_TRIPS * roundTripMs + RENEWAL_MARGIN_MS;
       this.renewalMs = usableMs - Math.min(leadMs, usableMs / 2);
     }
   }

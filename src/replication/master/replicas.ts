@@ -99,17 +99,17 @@ export class Replicas {
   }
 
   /** Enough members have confirmed this offset. The others are spare, unless they are better successors. With -1 none is. */
-  chooseSpares(reachedOffset: number): void {
+  chooseSpares(reachedOffset: number, onDisk = false): void {
     let bestRank = Infinity;
     for (const session of this.list) {
-      if (session.memberId !== null && session.confirmedOffset(false) >= reachedOffset)
+      if (session.memberId !== null && session.confirmedOffset(onDisk) >= reachedOffset)
         bestRank = Math.min(bestRank, session.batchRank ?? Infinity);
     }
     this.hasSpare = false;
     for (const session of this.list) {
       const { memberId, batchRank } = session;
       const mayWait = memberId !== null && batchRank !== null && batchRank >= bestRank;
-      session.isSpare = mayWait && session.confirmedOffset(false) < reachedOffset;
+      session.isSpare = mayWait && session.confirmedOffset(onDisk) < reachedOffset;
       this.hasSpare ||= session.isSpare;
     }
   }

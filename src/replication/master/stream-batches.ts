@@ -1,6 +1,6 @@
 /**
  * Sends the stream in batches to the replicas of a durable group that no reply waits for. To wake a replica for one write costs
- * several times as much as the write.
+ * several times as much as the write, and with `appendfsync always` also an fsync.
  *
  * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
  * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
@@ -8,7 +8,7 @@
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
-import { BATCH_MS, LATE_REPLY_MS } from '../group/times.js';
+import { BATCH_MS } from '../group/times.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { Replicas } from './replicas.js';
 
@@ -32,7 +32,7 @@ export class StreamBatches {
   ) {}
 
   /** Sends the new bytes of this turn to the replicas that need them now. */
-  feed(): void {
+  feed(lateReplyMs: number): void {
     const { stream } = this;
     // WAIT, a lease and a change of the group need the answers to control commands.
     const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
@@ -41,7 +41,9 @@ export class StreamBatches {
     const mayWait = !isUrgent && this.replicas.hasSpare;
     if (mayWait) this.countTurn();
     this.replicas.feed(
-      mayWait && this.timer !== null && !this.isReplyLate ? this.server.knobs.streamBatchBytes : 0,
+      mayWait && this.timer !== null && this.longestWaitMs <= lateReplyMs
+        ? this.server.knobs.streamBatchBytes
+        : 0,
     );
   }
 
@@ -50,9 +52,9 @@ export class StreamBatches {
     this.timer = null;
   }
 
-  private get isReplyLate(): boolean {
+  private get longestWaitMs(): number {
     const { heldReplies, steadyClock, steadyNowMs } = this.server;
-    return steadyClock.toMonotonic(steadyNowMs) - heldReplies.oldestMs > LATE_REPLY_MS;
+    return steadyClock.toMonotonic(steadyNowMs) - heldReplies.oldestMs;
   }
 
   private countTurn(): void {

@@ -23,6 +23,8 @@ export class Acknowledger {
   private readonly writer = new CommandWriter();
   private saidApplied: Offset | null = null;
   private saidDurable: Offset | null = null;
+  private saidCounted = -1;
+  private saidSaved = true;
   /** The last acknowledgement did not count in full, so another one has to follow. */
   private hasSaidLimit = false;
   /** The rank for batches holds until the end of its connection. */
@@ -35,6 +37,18 @@ export class Acknowledger {
 
   isOutdated(applier: StreamApplier, diskOffset: Offset | null): boolean {
     return this.lags(applier) || this.hasSaidLimit || diskOffset !== this.saidDurable;
+  }
+
+  /** Whether an acknowledgement could release a reply, commit a record or lift backpressure. Any other only wakes the master. */
+  isUrgent(applier: StreamApplier, member: AcknowledgingMember, diskOffset: Offset | null): boolean {
+    const appliedOffset = applier.offsetToAcknowledge;
+    return (
+      diskOffset !== this.saidDurable ||
+      Math.min(member.limitOffset, appliedOffset) !== this.saidCounted ||
+      member.hasSavedRecord !== this.saidSaved ||
+      applier.isWaiting ||
+      applier.receivedOffset - (this.saidApplied ?? 0) >= applier.client.server.knobs.streamBatchBytes
+    );
   }
 
   send(
@@ -50,6 +64,8 @@ export class Acknowledger {
     this.saidDurable = diskOffset;
     const { limitOffset, hasSavedRecord } = member;
     this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
+    this.saidCounted = Math.min(limitOffset, appliedOffset);
+    this.saidSaved = hasSavedRecord;
     const saysLimit = this.hasSaidLimit;
     const saysReceived = applier.awaitsRest && member.hasDurableMaster;
     const rank = member.hasDurableMaster && !member.isDiskSlow ? batchRank(applier.client.server) : NO_RANK;
@@ -66,8 +82,7 @@ export class Acknowledger {
     const writer = this.writer.clear().begin(words).text('REPLCONF').text('ACK');
     writer.integer(appliedOffset);
     if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
-    if (saysLimit)
-      writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
+    if (saysLimit) writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(this.saidCounted);
     if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
     // Redis and earlier releases ignore further words.
     if (saysRank) writer.text('RANK').integer(rank);

@@ -240,10 +240,14 @@ export class MasterLink {
     return state.kind === 'connected' && state.acknowledges && this.acknowledger.lags(state.applier);
   }
 
-  /** The replica has applied or made durable more than it has told the master. */
-  hasProgressed(diskOffset: Offset | null): boolean {
-    const { state } = this;
-    return state.kind === 'connected' && this.acknowledger.isOutdated(state.applier, diskOffset);
+  /**
+   * The replica has applied or made durable more than it has told the master.
+   * @param mayAwaitSync an fsync is running, and its acknowledgement can include the progress that is not urgent
+   */
+  hasProgressed(diskOffset: Offset | null, mayAwaitSync: boolean): boolean {
+    const { state, acknowledger } = this;
+    if (state.kind !== 'connected' || !acknowledger.isOutdated(state.applier, diskOffset)) return false;
+    return !mayAwaitSync || acknowledger.isUrgent(state.applier, this.owner.member, diskOffset);
   }
 
   /** Checks `repl-timeout`, and sends a keepalive while the snapshot is being loaded. */

@@ -131,8 +131,9 @@ export class ReplicaRole implements LinkOwner {
   }
 
   /** The same, if the replica has applied or made durable more than it has said. */
-  acknowledgeProgress(): void {
-    if (this.link.isUp && this.link.hasProgressed(this.context.localDiskOffset())) this.acknowledge();
+  acknowledgeProgress(mayAwaitSync: boolean): void {
+    if (this.link.isUp && this.link.hasProgressed(this.context.localDiskOffset(), mayAwaitSync))
+      this.acknowledge();
   }
 
   /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */

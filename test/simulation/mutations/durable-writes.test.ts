@@ -10,6 +10,7 @@ import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
+import { Acknowledger } from '../../../src/replication/replica/acknowledger.js';
 import {
   cutOffScenario,
   durableScenario,
@@ -17,6 +18,7 @@ import {
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
   NEWCOMER_ELECTED,
+  powerLossDuringBatchesScenario,
   PROMISE_NEEDED,
   promotionWithinLeaseScenario,
   REPLACED_WITH_REPLIES,
@@ -64,6 +66,39 @@ testMutations([
       ),
     plan: (seed) => cutOffScenario(seed, 1),
     timings: 3,
+    rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a replica counts before its fsync has ended',
+    apply: () => [
+      ...patch(Acknowledger, 'isUrgent', () => () => true),
+      ...patch(
+        ReplicaSession,
+        'confirmedOffset',
+        (original) =>
+          function (this: ReplicaSession, onDisk) {
+            const offset = original.call(this, onDisk);
+            return onDisk && offset > 0 ? this.ackOffset : offset;
+          },
+      ),
+    ],
+    plan: powerLossDuringBatchesScenario,
+    timings: 30,
+    rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a spare replica counts before its batch',
+    apply: () =>
+      patch(
+        ReplicaSession,
+        'confirmedOffset',
+        (original) =>
+          function (this: ReplicaSession, onDisk) {
+            return original.call(this, onDisk) + (this.isSpare ? this.pendingBytes : 0);
+          },
+      ),
+    plan: powerLossDuringBatchesScenario,
+    timings: 30,
     rules: RULES,
   },
   {

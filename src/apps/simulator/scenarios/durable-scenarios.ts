@@ -144,3 +144,20 @@ export function masterAloneWithLogScenario(seed: string, persistence: 'aof-alway
   ];
   return asDurable(replicationScenario(seed, faults, { persistence }), 1);
 }
+
+/** With `appendfsync always` all servers lose power while one replica gets batches. Then the replicas continue without the master. */
+export function powerLossDuringBatchesScenario(seed: string): Plan {
+  const faults = [
+    at(300, 50, { kind: 'outage', how: 'power-loss', spreadMs: 0, hitsSentinels: false }),
+    at(300, 900, { kind: 'partition', left: ['server-1'], right: null }),
+    at(500, 0, { kind: 'promotion', target: 'server-2' }),
+    at(700, 0, { kind: 'promotion', target: 'server-3' }),
+  ];
+  const plan = asDurable(replicationScenario(seed, faults, { persistence: 'aof-always' }), 1);
+  return {
+    ...plan,
+    workload: { ...plan.workload, thinkMs: 2 },
+    latency: 0.1,
+    syncLatency: { minMs: 0.2, maxMs: 3 },
+  };
+}

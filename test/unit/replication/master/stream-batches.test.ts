@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { BATCH_MS, LATE_REPLY_MS } from '../../../../src/replication/group/times.js';
 import { Group } from '../../../support/simulated-group.js';
 
@@ -149,8 +149,60 @@ describe('there are no batches', () => {
     group.advance(10_000);
     expect(group.write(200)).toEqual(['c']);
   });
+});
 
-  it('with appendfsync always', () => {
-    expect(new BusyGroup(ABC, ['appendonly yes', 'appendfsync always']).write(200)).toEqual([]);
+describe('with appendfsync always', () => {
+  function syncingGroup(...fsyncsMs: number[]): BusyGroup {
+    const group = new BusyGroup(ABC, ['appendonly yes', 'appendfsync always']);
+    ABC.forEach((name, index) => (group.virtualWorld.host(name).disk.syncLatency = fsyncsMs[index]!));
+    group.write(300);
+    return group;
+  }
+
+  it.each([
+    ['fast disks', [0.2, 0.2, 0.2], 'c'],
+    ['slow disks', [4, 4, 9], 'c'],
+    ['the slowest disk at the master', [0.9, 0.1, 0.1], 'c'],
+    ['the slowest disk at the nearest replica', [0.2, 0.7, 0.1], 'b'],
+  ])('one replica gets batches: %s', (_title, fsyncsMs, spare) => {
+    expect(syncingGroup(...fsyncsMs).write(200)).toEqual([spare]);
+  });
+
+  it('the fsyncs of the master and of a replica overlap', () => {
+    const group = syncingGroup(5, 5, 5);
+    group.advance(50);
+    group.write(20, 15);
+    expect(Math.min(...group.waitsMs)).toBeGreaterThan(5);
+    expect(Math.max(...group.waitsMs)).toBeLessThan(6);
+  });
+
+  it('a write costs about two fsyncs and one acknowledgement', () => {
+    const group = syncingGroup(0.2, 0.2, 0.2);
+    const syncs = ABC.map((name) => vi.spyOn(group.virtualWorld.host(name).disk, 'sync'));
+    const acknowledgements = vi.spyOn(group.service('a').replication.replicas, 'acknowledge');
+    group.write(200);
+    expect(syncs.flatMap(({ mock }) => mock.calls).length / 200).toBeCloseTo(2.08, 1);
+    expect(acknowledgements.mock.calls.length / 200).toBeCloseTo(1.08, 1);
+  });
+
+  it('the spare replica replaces one whose disk hangs, and WAIT still counts both', () => {
+    const group = syncingGroup(0.2, 0.2, 0.2);
+    group.beginBatch();
+    group.virtualWorld.host('b').disk.faults.hang();
+    expect(group.write(100)).toEqual(['b']);
+    group.timed('WAIT', '2', '0');
+    group.advance(1);
+    expect(group.waitsMs).toHaveLength(101);
+    expect(Math.max(...group.waitsMs)).toBeLessThan(LATE_REPLY_MS + 2);
+  });
+
+  it('no write is acknowledged until the disk of a replica has it', () => {
+    const group = syncingGroup(0.2, 0.2, 0.2);
+    const [, release] = ['b', 'c'].map((name) => group.virtualWorld.host(name).disk.faults.hang());
+    group.write(300);
+    expect(group.waitsMs).toEqual([]);
+    release!();
+    group.advance(2);
+    expect(group.waitsMs).toHaveLength(300);
   });
 });
