@@ -30,6 +30,8 @@ export interface CommandLinkOwner {
 export interface CommandLinkOptions {
   /** The local address to connect from. */
   readonly sourceAddress?: string;
+  /** See `ConnectOptions`. */
+  readonly writesDirectly?: boolean;
 }
 
 export type ReplyCallback = (reply: Reply) => void;

@@ -78,14 +78,19 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.address = options.address;
     const connectTimeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS;
     const first = setupCommands(options);
-    this.link = new CommandLink(platform.network, options.address, sourceOf(options), {
-      onConnect: () => {
-        if (first.length === 0) this.becomeReady();
+    this.link = new CommandLink(
+      platform.network,
+      options.address,
+      { writesDirectly: true, ...sourceOf(options) },
+      {
+        onConnect: () => {
+          if (first.length === 0) this.becomeReady();
+        },
+        onClose: (error) => this.close(error),
+        onMessage: (reply) => this.emit('message', reply),
+        takesPush: options.takesPush,
       },
-      onClose: (error) => this.close(error),
-      onMessage: (reply) => this.emit('message', reply),
-      takesPush: options.takesPush,
-    });
+    );
     this.connectDeadline = this.deadline(connectTimeoutMs, () => this.onConnectTimeout(connectTimeoutMs));
     if (options.formerPassword === undefined) this.sendSetup(first);
     else this.logInWithEither(first, options.formerPassword);

@@ -163,18 +163,23 @@ export class NodeDisk implements Disk {
   statusSync(path: string): FileStatus | null {
     const status = statusOf(path);
     if (status === undefined) return null;
+    // A refused access is an exception, which is slow. Windows has no such bits.
+    const mayBeExecutable = (status.mode & 0o111) !== 0 || process.platform === 'win32';
     return {
       isFile: status.isFile(),
       isDirectory: status.isDirectory(),
       sizeBytes: status.size,
       mode: status.mode & 0o7777,
-      isExecutable: status.isFile() && isAccessible(path, constants.X_OK),
+      isExecutable: status.isFile() && mayBeExecutable && isAccessible(path, constants.X_OK),
     };
   }
 
   versionSync(path: string): string | null {
     try {
-      const { dev, ino, size, mtimeNs, ctimeNs } = statSync(path, { bigint: true });
+      // Members poll for files that are mostly absent, and an exception costs more than the system call.
+      const status = statSync(path, { bigint: true, throwIfNoEntry: false });
+      if (status === undefined) return null;
+      const { dev, ino, size, mtimeNs, ctimeNs } = status;
       return [dev, ino, size, mtimeNs, ctimeNs].join(':');
     } catch {
       // The caller learns the reason when it reads the file.
