@@ -4,8 +4,12 @@
  */
 import { close, fsync, ftruncate, read, truncate, write, writeSync, writev } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
+import { turnEnds } from './turn-ends.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
+
+/** The exports of `node:fs` are a dictionary, which a bundle would search at each call. */
+const writeNow = writeSync;
 
 const NOTHING = Buffer.alloc(0);
 /** Node.js refuses to write 2 GiB or more in one call. */
@@ -57,7 +61,7 @@ export class NodeFileHandle implements FileHandle {
     for (let written = 0; written < length;) {
       const position = this.appends ? null : this.position;
       const count = Math.min(length - written, MOST_BYTES_PER_CALL);
-      const byteCount = writeSync(this.descriptor, bytes, written, count, position);
+      const byteCount = writeNow(this.descriptor, bytes, written, count, position);
       written += byteCount;
       this.position += byteCount;
     }
@@ -82,7 +86,19 @@ export class NodeFileHandle implements FileHandle {
   }
 
   sync(callback: Done): void {
-    this.enqueueAfterSync(() => fsync(this.descriptor, (error) => this.finish(() => callback(error))));
+    this.enqueueAfterSync(() =>
+      fsync(this.descriptor, (error) => {
+        // Replies wait for this event, so its turn may end with it, as with a short read.
+        turnEnds.beginRead(0);
+        try {
+          this.finish(() => callback(error));
+        } catch (thrown) {
+          turnEnds.endLate();
+          throw thrown;
+        }
+        turnEnds.endRead();
+      }),
+    );
   }
 
   syncAside(callback: Done): void {
