@@ -6,7 +6,7 @@
  */
 import type { Persistence } from '../engine/persistence/persistence.js';
 import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
-import { SLOT_RECORD_PREFIX } from '../replication/commands/sync-commands.js';
+import { SLOT_RECORD_PREFIX } from '../replication/stream-records.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
 import { snapshotRecords } from './stock-moves.js';

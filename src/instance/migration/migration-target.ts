@@ -11,7 +11,7 @@ import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { MIGRATION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { MIGRATION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';

@@ -8,7 +8,7 @@
  *
  * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
  */
-import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import { allocateBytes, copyBytes, withView } from '../../base/resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';

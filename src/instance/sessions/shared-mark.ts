@@ -5,7 +5,7 @@
  * is always safe. For each session follow its handle in four bytes, and five numbers of seven bits a byte: `last`, `last - writes`, the
  * count of unconfirmed commands, the count of entries, and their length. Then come the entries. The length 0 stands for one `+OK`.
  */
-import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import { allocateBytes, equalBytes, viewOf, withView, writeLatin1 } from '../../base/resp/byte-ranges.js';
 import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';
 import { beginsWith, type Place, type Progress } from './records.js';

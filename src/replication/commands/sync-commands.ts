@@ -20,18 +20,15 @@ import {
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 import { offerHistory } from '../rewind/master-offer.js';
+import {
+  isRecord,
+  MESSAGE_RECORD_PREFIX,
+  MIGRATION_RECORD_PREFIX,
+  SESSION_RECORD_PREFIX,
+  SLOT_RECORD_PREFIX,
+} from '../stream-records.js';
 import { VERIFY_RECORD_PREFIX } from '../consistency/protocol.js';
 
-/** Begins a capability that is a record about a slot move. */
-export const SLOT_RECORD_PREFIX = 'slot-move ';
-/** Begins a capability that is a record about the sessions of proxies. */
-export const SESSION_RECORD_PREFIX = 'session ';
-/** Begins a capability that is a record about the messages which are kept for proxies. */
-export const MESSAGE_RECORD_PREFIX = 'message ';
-/** Begins the record that tells the place of those messages. Without a place it makes a replica drop them. */
-export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
-/** Begins a capability that changes the record of `vedette migrate`. */
-export const MIGRATION_RECORD_PREFIX = 'migration ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;
@@ -86,10 +83,6 @@ function doReplconf(replication: Replication, client: Client, request: Request):
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
   else takeOptions(replication, client, request);
-}
-
-function isRecord(request: Request, prefix: string): boolean {
-  return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, prefix);
 }
 
 function takeOptions(replication: Replication, client: Client, request: Request): void {

@@ -15,7 +15,7 @@ import { EDITS_PREFIX } from '../../engine/persistence/aof/backlog-index.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import { Request } from '../../base/resp/request.js';
 import type { BacklogCursor } from '../backlog.js';
-import { MESSAGE_BACKLOG_RECORD, MESSAGE_RECORD_PREFIX } from '../commands/sync-commands.js';
+import { MESSAGE_BACKLOG_RECORD, MESSAGE_RECORD_PREFIX } from '../stream-records.js';
 import { GETACK, PING } from '../outgoing-stream.js';
 
 /** For a section during which the stream has not advanced. */

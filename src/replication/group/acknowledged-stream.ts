@@ -6,10 +6,13 @@
  * ended, the master asks for new acknowledgements, and the replies wait for them. Under traffic it renews the lease in
  * advance.
  *
- * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk.
+ * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk, and a read waits
+ * only for the writes of its keys (unconfirmed-keys.ts).
  */
 import { SHORT_ABSENCE_MS } from '../../failover/durable/times.js';
 import type { Timer } from '../../base/platform/platform.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Gate } from '../../engine/server/dispatch/gates.js';
 import type { ReplicaConfirmation } from '../../engine/server/clients/held-replies.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -26,6 +29,7 @@ import { disconnectDataClients } from './former-clients.js';
 import { Lease } from './lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
 import { LATE_REPLY_MS, REQUEST_INTERVAL_MS } from './times.js';
+import { UnconfirmedKeys } from './unconfirmed-keys.js';
 
 /** The state of the group that the acknowledgement of writes depends on. */
 export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
@@ -80,6 +84,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
   private readonly notLeading = notLeadingGate(() => this.group);
   private readonly blockedByDisk = notLeadingGate(() => this.group, BLOCKED_BY_DISK);
+  /** Without fsyncs reads wait so briefly that tracking keys would cost more than it saves. */
+  private unconfirmedKeys: UnconfirmedKeys | null = null;
   private gate: Gate | null = null;
   private hasDisconnectedClients = false;
   private isActive = false;
@@ -130,6 +136,10 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /** Whether enough members have the stream up to this offset. At the start of a stream the offsets alone prove nothing. */
   hasReached(offset: number): boolean {
     return this.group.isLeading && this.members.canConfirmReads && this.reachedOffset >= offset;
+  }
+
+  isConfirmedRead(client: Client, command: Command, request: Request): boolean {
+    return this.unconfirmedKeys !== null && this.unconfirmedKeys.isConfirmedRead(client, command, request);
   }
 
   /** The first bytes of this turn were appended to the stream. */
@@ -205,6 +215,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       this.requestedMs = -Infinity;
       this.leadingSinceMs = Infinity;
     }
+    this.trackKeys(this.countsDisks && group.isLeading);
     // No replica gives a lease to a master that needs none of them.
     const isAlone = members.reachedOffset === Infinity;
     if (isAlone) lease.end();
@@ -255,6 +266,14 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private get countsDisks(): boolean {
     const { appendonly, appendfsync } = this.server.config.values;
     return appendonly && appendfsync === 'always';
+  }
+
+  private trackKeys(isWanted: boolean): void {
+    if (isWanted !== (this.unconfirmedKeys !== null)) {
+      this.unconfirmedKeys = isWanted ? new UnconfirmedKeys(this.server, this.history.offset) : null;
+      this.server.propagation.observer = this.unconfirmedKeys;
+    }
+    this.unconfirmedKeys?.endTurn(this.reachedOffset);
   }
 
   private hasUnconfirmedWrites(client: Client): boolean {
@@ -347,6 +366,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.isStillMaster = false;
     this.reachedOffset = 0;
     this.quorumOffset = 0;
+    this.trackKeys(false);
     this.receivedOffset = 0;
     this.knownOffset = 0;
     this.replicas.chooseSpares(-1);

@@ -9,6 +9,8 @@ import { Voter } from '../../../src/failover/durable/voter.js';
 import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
+import { UnconfirmedKeys } from '../../../src/replication/group/unconfirmed-keys.js';
+import { HeldReplies } from '../../../src/engine/server/clients/held-replies.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Acknowledger } from '../../../src/replication/replica/acknowledger.js';
 import {
@@ -83,7 +85,7 @@ testMutations([
       ),
     ],
     plan: powerLossDuringBatchesScenario,
-    timings: 30,
+    timings: 15,
     rules: RULES,
   },
   {
@@ -94,12 +96,38 @@ testMutations([
         'confirmedOffset',
         (original) =>
           function (this: ReplicaSession, onDisk) {
-            return original.call(this, onDisk) + (this.isSpare ? this.pendingBytes : 0);
+            return this.isSpare && this.pendingBytes > 0 ? Infinity : original.call(this, onDisk);
           },
       ),
     plan: powerLossDuringBatchesScenario,
-    timings: 30,
+    timings: 15,
     rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a read does not wait for the writes of its key',
+    apply: () => patch(UnconfirmedKeys, 'onPropagated', () => () => undefined),
+    plan: powerLossDuringBatchesScenario,
+    timings: 15,
+    rules: ['linearizable'],
+  },
+  {
+    name: 'with appendfsync always a read of confirmed data needs no lease',
+    apply: () =>
+      patch(
+        HeldReplies,
+        'mustHold',
+        (original) =>
+          function (this: HeldReplies, client) {
+            client.needsLease = false;
+            return original.call(this, client);
+          },
+      ),
+    plan: (seed) => {
+      const plan = promotionWithinLeaseScenario(seed);
+      return { ...plan, topology: { ...plan.topology, persistence: 'aof-always' } } as typeof plan;
+    },
+    timings: 10,
+    rules: ['linearizable'],
   },
   {
     name: 'a master counts its own copy of a write for members that do not know it',

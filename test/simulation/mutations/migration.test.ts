@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
 import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
 import { Side } from '../../../src/operations/migration/side.js';
-import { MIGRATION_RECORD_PREFIX } from '../../../src/replication/commands/sync-commands.js';
+import { MIGRATION_RECORD_PREFIX } from '../../../src/replication/stream-records.js';
 import { cutoverAfterTargetFailover } from '../migration/migration-world.js';
 import { patch, type Patch } from './patch.js';
 

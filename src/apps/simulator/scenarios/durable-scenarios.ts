@@ -145,9 +145,11 @@ export function masterAloneWithLogScenario(seed: string, persistence: 'aof-alway
   return asDurable(replicationScenario(seed, faults, { persistence }), 1);
 }
 
-/** With `appendfsync always` all servers lose power while one replica gets batches. Then the replicas continue without the master. */
+/** With `appendfsync always` the replicas' fsyncs hang while one gets batches. Then all lose power, and the replicas continue without the master. */
 export function powerLossDuringBatchesScenario(seed: string): Plan {
   const faults = [
+    at(260, 41, { kind: 'disk-hang', target: 'server-2', path: '.aof' }),
+    at(260, 41, { kind: 'disk-hang', target: 'server-3', path: '.aof' }),
     at(300, 50, { kind: 'outage', how: 'power-loss', spreadMs: 0, hitsSentinels: false }),
     at(300, 900, { kind: 'partition', left: ['server-1'], right: null }),
     at(500, 0, { kind: 'promotion', target: 'server-2' }),
@@ -158,6 +160,6 @@ export function powerLossDuringBatchesScenario(seed: string): Plan {
     ...plan,
     workload: { ...plan.workload, thinkMs: 2 },
     latency: 0.1,
-    syncLatency: { minMs: 0.2, maxMs: 3 },
+    syncLatency: { minMs: 0.2, maxMs: 1 },
   };
 }

@@ -160,6 +160,8 @@ export class Client implements ConnectionHandler {
   usesData = false;
   /** How many of the unwritten bytes tell nothing of the dataset; see {@link HeldReplies.sparesPlainReplies}. */
   plainReplyBytes = 0;
+  /** Those bytes include a read of confirmed data, which is current only while this server is the master. */
+  needsLease = false;
   /** A script in a transaction was suspended. The peer may have the reply up to there only. */
   mayHaveHalfReply = false;
 
@@ -490,6 +492,7 @@ export class Client implements ConnectionHandler {
       return;
     }
     this.plainReplyBytes = 0;
+    this.needsLease = false;
     this.countOutput(this.reply.pendingBytes);
     this.reply.flush(connection);
     if (this.closeAfterReply) connection.end();

@@ -3,10 +3,12 @@
  * replicas.
  *
  * One watermark for each condition applies to all clients: while any write is not safe, all new replies wait, because a
- * reader may have seen that write. The replies of a client keep their order. Replies for a position that is never
- * reached are never sent.
+ * reader may have seen that write. Only a durable master may know better ({@link ReplicaConfirmation.isConfirmedRead}).
+ * The replies of a client keep their order. Replies for a position that is never reached are never sent.
  */
 import { Deque } from '../../../data/keyspace/store/deque.js';
+import type { Request } from '../../../base/resp/request.js';
+import type { Command } from '../dispatch/command.js';
 import type { Client } from './client.js';
 
 /**
@@ -25,6 +27,8 @@ export interface ReplicaConfirmation {
   readonly isStillMaster: boolean;
   /** A reply needs the confirmation: it waits, or {@link isStillMaster} will end soon. */
   noteNeed(): void;
+  /** The read that has just run is known to have seen no unconfirmed write. */
+  isConfirmedRead(client: Client, command: Command, request: Request): boolean;
 }
 
 /** Such a reply may be that to a replica's handshake, without which no confirmation would ever come. */
@@ -67,6 +71,14 @@ export class HeldReplies {
     return this.isEmpty ? Infinity : this.queue.at(0).sinceMs;
   }
 
+  hasSynced(position: number): boolean {
+    return this.reached >= position;
+  }
+
+  isConfirmedRead(client: Client, command: Command, request: Request): boolean {
+    return this.replicas !== null && this.replicas.isConfirmedRead(client, command, request);
+  }
+
   /** Holds all replies from now on until the log is durable up to this position. */
   waitFor(position: number): void {
     this.required = position;
@@ -100,10 +112,13 @@ export class HeldReplies {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
     if (replicas === null || client.heldBytes > 0) return pendingBytes + client.heldBytes > 0;
-    if (pendingBytes === client.plainReplyBytes)
-      return this.awaitsLog && client.promisedLogPosition > this.reached;
-    replicas.noteNeed();
-    return this.awaitsLog || !replicas.isStillMaster || replicas.reachedOffset < replicas.requiredOffset;
+    const isPlain = pendingBytes === client.plainReplyBytes;
+    if (!isPlain || client.needsLease) {
+      replicas.noteNeed();
+      if (!replicas.isStillMaster) return true;
+    }
+    if (isPlain) return this.awaitsLog && client.promisedLogPosition > this.reached;
+    return this.awaitsLog || replicas.reachedOffset < replicas.requiredOffset;
   }
 
   /** Takes the content of a client's output buffer. */
@@ -111,10 +126,11 @@ export class HeldReplies {
     const bytes = client.reply.pendingBytes;
     if (bytes === 0) return;
     const { replicas } = this;
-    const isPlain = bytes === client.plainReplyBytes;
+    const isPlain = bytes === client.plainReplyBytes && !client.needsLease;
     const needsOnlyLog = isPlain && client.heldBytes === 0;
     client.heldBytes += bytes;
     client.plainReplyBytes = 0;
+    client.needsLease = false;
     if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;
     this.queue.pushBack({
       client,

@@ -227,6 +227,8 @@ export class Command {
    * transaction.
    */
   readonly touchesArbitraryKeys: boolean;
+  /** It reads and changes no other key than those that {@link keys} finds. */
+  readonly usesOnlyNamedKeys: boolean;
   /** False for PING, INFO, CONFIG and others whose replies tell nothing of the dataset; see plain-replies.ts. */
   readonly tellsOfData: boolean;
 
@@ -287,6 +289,14 @@ export class Command {
     this.isPubSub = has('pubsub');
     this.deniedWhileAsyncLoading = has('no_async_loading');
     this.touchesArbitraryKeys = has('touches_arbitrary_keys');
+    // SORT reads keys by patterns, and a repeated STORE option is ambiguous.
+    this.usesOnlyNamedKeys =
+      this.hasKeys &&
+      (this.isWrite || this.isReadOnly) &&
+      !this.touchesArbitraryKeys &&
+      !this.isBlocking &&
+      spec.group !== 'scripting' &&
+      !/^(sort|georadius)/.test(spec.name);
     this.tellsOfData =
       !(GROUPS_WITHOUT_DATA.has(spec.group) || COMMANDS_WITHOUT_DATA.has(this.fullName)) ||
       COMMANDS_WITH_DATA.has(this.fullName) ||

@@ -279,14 +279,19 @@ export class Dispatcher {
     if (replyBytes > largeReplyBytes) commandLogs['large-reply'].add(client, command, request, replyBytes);
   }
 
-  /** In a durable group: counts the reply as plain if it tells nothing of the dataset. */
+  /** In a durable group: counts the reply as plain if it tells nothing of the dataset, or only of confirmed writes. */
   private executeForGroup(client: Client, command: Command, request: Request): void {
     const isPlain = !tellsOfData(client, command, request);
     const before = client.reply.pendingBytes;
     this.execute(client, command, request);
     if (isPlain) client.plainReplyBytes += client.reply.pendingBytes - before;
     else client.usesData = true;
-    if (!isPlain && !client.isTrusted && !client.isHidden) this.dataUsedAtMs = this.server.steadyNowMs;
+    if (isPlain || client.isTrusted || client.isHidden) return;
+    this.dataUsedAtMs = this.server.steadyNowMs;
+    if (command.isReadOnly && this.server.heldReplies.isConfirmedRead(client, command, request)) {
+      client.plainReplyBytes += client.reply.pendingBytes - before;
+      client.needsLease = true;
+    }
   }
 
   /** Counts a command whose wait ended without another execution. */

@@ -28,6 +28,11 @@ export interface PropagationSink {
   append(databaseIndex: number, bytes: Buffer, start: number, end: number): void;
 }
 
+export interface PropagationObserver {
+  /** Sees each command of any audience, after the sinks have got its whole unit. */
+  onPropagated(bytes: Buffer, start: number, end: number): void;
+}
+
 /** The sessions whose commands are adding to the unit. */
 export interface UnitOwner {
   /** Called when the unit is about to end. Returns true if it has added a command that must not be separated from the others. */
@@ -45,6 +50,7 @@ export class Propagation {
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
   owner: UnitOwner | null = null;
+  observer: PropagationObserver | null = null;
   /** Clients of a shared link have left the unit open for the short writes of the next ones. */
   isShared = false;
   private sinks: PropagationSink[] = [];
@@ -142,6 +148,7 @@ export class Propagation {
     const { sinks, count } = this;
     this.starts[count] = this.writer.length;
     for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
+    if (this.observer !== null) this.show(this.observer);
     this.discardUnit();
   }
 
@@ -196,6 +203,13 @@ export class Propagation {
     this.databaseIndexes[count] = databaseIndex;
     this.count++;
     return true;
+  }
+
+  private show(observer: PropagationObserver): void {
+    for (let i = 0; i < this.count; i++) {
+      if (i === this.borrowedIndex) observer.onPropagated(this.borrowed, 0, this.borrowed.length);
+      else observer.onPropagated(this.writer.buffer, this.starts[i], this.starts[i + 1]);
+    }
   }
 
   private send(sink: PropagationSink, count: number, separate: boolean): void {

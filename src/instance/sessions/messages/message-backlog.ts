@@ -6,7 +6,7 @@
  * histories.
  */
 import { Backlog } from '../../../replication/backlog.js';
-import { MESSAGE_RECORD_PREFIX } from '../../../replication/commands/sync-commands.js';
+import { MESSAGE_RECORD_PREFIX } from '../../../replication/stream-records.js';
 import { toOffset } from '../../../replication/identity.js';
 import { allocateBytes } from '../../../base/resp/byte-ranges.js';
 import { Request } from '../../../base/resp/request.js';

@@ -8,7 +8,7 @@
  * The record `message backlog <id> <former id> <position>` tells the replicas where the master is, and `message backlog` ends it.
  */
 import type { Backlog } from '../../../replication/backlog.js';
-import { MESSAGE_BACKLOG_RECORD } from '../../../replication/commands/sync-commands.js';
+import { MESSAGE_BACKLOG_RECORD } from '../../../replication/stream-records.js';
 import type { Replication } from '../../../replication/replication.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
 import { keyOfEvent } from '../../../base/resp/event-channels.js';

@@ -1,7 +1,7 @@
 /** Collects the stream of one history in whole transactions, and notes their times, flushes and restores. Pure. */
 import { CommandScanner } from '../../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../../proxy/framing/scanner.js';
-import { MESSAGE_RECORD_PREFIX, SESSION_RECORD_PREFIX } from '../../../replication/commands/sync-commands.js';
+import { MESSAGE_RECORD_PREFIX, SESSION_RECORD_PREFIX } from '../../../replication/stream-records.js';
 import { Request } from '../../../base/resp/request.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import type { Mark, Piece, RestoreMark } from '../format/types.js';

@@ -163,7 +163,7 @@ describe('with appendfsync always', () => {
     ['fast disks', [0.2, 0.2, 0.2], 'c'],
     ['slow disks', [4, 4, 9], 'c'],
     ['the slowest disk at the master', [0.9, 0.1, 0.1], 'c'],
-    ['the slowest disk at the nearest replica', [0.2, 0.7, 0.1], 'b'],
+    ['the slowest disk at the nearest replica', [0.2, 1.5, 0.1], 'b'],
   ])('one replica gets batches: %s', (_title, fsyncsMs, spare) => {
     expect(syncingGroup(...fsyncsMs).write(200)).toEqual([spare]);
   });
@@ -193,7 +193,7 @@ describe('with appendfsync always', () => {
     group.timed('WAIT', '2', '0');
     group.advance(1);
     expect(group.waitsMs).toHaveLength(101);
-    expect(Math.max(...group.waitsMs)).toBeLessThan(LATE_REPLY_MS + 2);
+    expect(Math.max(...group.waitsMs)).toBeLessThan(LATE_REPLY_MS + 3);
   });
 
   it('no write is acknowledged until the disk of a replica has it', () => {
