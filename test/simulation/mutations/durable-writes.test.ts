@@ -89,16 +89,19 @@ testMutations([
     rules: RULES,
   },
   {
-    name: 'with appendfsync always a spare replica counts before its batch',
-    apply: () =>
-      patch(
+    name: 'with appendfsync always a replica that has got batches counts without an acknowledgement',
+    apply: () => {
+      const batched = new WeakSet<ReplicaSession>();
+      return patch(
         ReplicaSession,
         'confirmedOffset',
         (original) =>
           function (this: ReplicaSession, onDisk) {
-            return this.isSpare && this.pendingBytes > 0 ? Infinity : original.call(this, onDisk);
+            if (this.isSpare && this.pendingBytes > 0) batched.add(this);
+            return batched.has(this) ? Infinity : original.call(this, onDisk);
           },
-      ),
+      );
+    },
     plan: powerLossDuringBatchesScenario,
     timings: 15,
     rules: RULES,
