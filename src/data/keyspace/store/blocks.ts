@@ -50,6 +50,11 @@ export function useRegions(source: Regions | null): void {
   regions = source;
 }
 
+/** Whether the memory of a freed block serves later ones, whatever its size. */
+export function usesRegions(): boolean {
+  return regions !== null;
+}
+
 /** See {@link Regions.expectGrowth}. */
 export function expectGrowth(sizeBytes: number): void {
   regions?.expectGrowth(sizeBytes);

@@ -18,7 +18,7 @@ export const CHUNK_BITS = 17;
 export const CHUNK_MASK = (1 << CHUNK_BITS) - 1;
 const PAGE_BITS = 13;
 const PAGE_UNITS = 1 << PAGE_BITS;
-const CHUNK_BYTES = 1 << (CHUNK_BITS + 3);
+export const CHUNK_BYTES = 1 << (CHUNK_BITS + 3);
 const PAGES_PER_CHUNK = 1 << (CHUNK_BITS - PAGE_BITS);
 const MAX_CHUNKS = 1 << (32 - CHUNK_BITS);
 

@@ -87,7 +87,7 @@ export class LogFileLoad {
     server.platform.disk.open(path, 'read', (error, handle) => {
       if (handle === null) return this.finish({ kind: 'unreadable', reason: systemErrorText(error) });
       const blockBytes = server.config.values['loading-process-events-interval-bytes'];
-      this.blocks = new FileBlocks(handle, server.platform.timers, blockBytes);
+      this.blocks = new FileBlocks(handle, server.platform.timers, blockBytes, true);
       this.readBlock(this.blocks);
     });
   }

@@ -1,25 +1,36 @@
 /** Reads a file from its beginning in blocks. The system reads the next block while the owner works on the last one. */
 import type { FileHandle, Timers } from '../../../base/platform/platform.js';
-import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { allocateBlock, freeBlock, usesRegions } from '../../../data/keyspace/store/blocks.js';
+import { CHUNK_BYTES } from '../../../data/keyspace/store/slab-memory.js';
 
 /** Limits `loading-process-events-interval-bytes`, so that other events do not wait longer than for one such block. */
 export const LARGEST_BLOCK_BYTES = 256 * 1024;
+/** A file up to this size is not worth the memory of larger reads. */
+const SHORT_FILE_BYTES = 2 * CHUNK_BYTES;
 
 type BlockCallback = (error: Error | null, block: Buffer) => void;
 
 export class FileBlocks {
   /** Two buffers in turn, because new memory for each block costs more than reading it. */
   private readonly buffers: Buffer[] = [];
+  /** They replace the buffers in a long load; see {@link renewChunk}. */
+  private readonly chunks = [NO_BYTES, NO_BYTES];
   private reads = 0;
+  private requestedBytes = 0;
+  /** The part of the last read that the owner has not got yet. */
+  private rest = NO_BYTES;
   private isReading = false;
   private ahead: Parameters<BlockCallback> | null = null;
   private waiting: BlockCallback | null = null;
   private readonly blockBytes: number;
 
+  /** @param growsDataset the owner loads the file into the dataset */
   constructor(
     private readonly handle: FileHandle,
     private readonly timers: Timers,
     blockBytes: number,
+    private readonly growsDataset = false,
   ) {
     this.blockBytes = Math.min(blockBytes, LARGEST_BLOCK_BYTES);
   }
@@ -27,37 +38,61 @@ export class FileBlocks {
   /** Calls back in a later turn. The block is valid until the next call, and is empty at the end of the file. */
   next(callback: BlockCallback): void {
     this.waiting = callback;
-    if (this.ahead !== null) this.timers.endOfTurn(() => this.deliver());
+    if (this.ahead !== null || this.rest.length > 0) this.timers.endOfTurn(() => this.deliver());
     else if (!this.isReading) this.read();
   }
 
   /** Nothing is called back afterwards. */
   close(): void {
     this.waiting = null;
-    this.handle.close(() => undefined);
+    // The callback comes after that of a read in progress.
+    this.handle.close(() => this.chunks.splice(0).forEach(freeBlock));
   }
 
   private read(): void {
     const { blockBytes } = this;
     this.isReading = true;
-    const buffer = (this.buffers[this.reads++ % 2] ??= allocateBytes(blockBytes));
+    const turn = this.reads++ % 2;
+    const isLongLoad = this.growsDataset && this.reads * blockBytes > SHORT_FILE_BYTES;
+    const buffer =
+      isLongLoad && usesRegions()
+        ? this.renewChunk(turn)
+        : (this.buffers[turn] ??= allocateBytes(blockBytes));
+    this.requestedBytes = buffer.length;
     this.handle.read(
-      blockBytes,
+      buffer.length,
       (error, block) => {
         this.isReading = false;
         this.ahead = [error, block];
-        this.deliver();
+        if (this.rest.length === 0) this.deliver();
       },
       buffer,
     );
   }
 
+  /**
+   * The first write to each page of new memory is a page fault, and these take a quarter of the time of a load. So the file is read
+   * into memory that the dataset takes over afterwards, and the faults occur in the thread that reads.
+   */
+  private renewChunk(turn: number): Buffer {
+    const chunk = allocateBlock(CHUNK_BYTES);
+    freeBlock(this.chunks[turn]);
+    return (this.chunks[turn] = chunk);
+  }
+
   private deliver(): void {
-    const { ahead, waiting } = this;
-    if (ahead === null || waiting === null) return;
-    this.ahead = this.waiting = null;
-    const [error, block] = ahead;
-    if (block.length === this.blockBytes) this.read();
+    const { ahead, waiting, blockBytes } = this;
+    if (waiting === null) return;
+    let error: Error | null = null;
+    if (this.rest.length === 0) {
+      if (ahead === null) return;
+      [error, this.rest] = ahead;
+      this.ahead = null;
+      if (this.rest.length === this.requestedBytes) this.read();
+    }
+    const block = this.rest.subarray(0, blockBytes);
+    this.rest = this.rest.subarray(blockBytes);
+    this.waiting = null;
     waiting(error, block);
   }
 }

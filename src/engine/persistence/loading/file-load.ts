@@ -32,7 +32,7 @@ export class FileLoad {
   ) {
     platform.disk.open(options.path, 'read', (error, handle) => {
       if (handle === null) return this.finish(error ?? new Error('the file could not be opened'));
-      this.blocks = new FileBlocks(handle, platform.timers, options.blockBytes);
+      this.blocks = new FileBlocks(handle, platform.timers, options.blockBytes, true);
       if (this.isStopped) this.close();
       else this.readBlock();
     });
