@@ -37,6 +37,8 @@ export class Entry extends Value {
   /** The address of the record of a hidden key. */
   private hiddenAddress = 0;
   private expires = false;
+  /** See {@link expectBytes}. */
+  private expectedBytes = 0;
   private keyHash = 0;
   /** The key is this range, unless it was given as text. For an entry of a scan it lies in the record, and has no hash yet. */
   keyBytes = NO_BYTES;
@@ -215,6 +217,17 @@ export class Entry extends Value {
     else if (this.long !== null) this.resize(this.length, this.length);
   }
 
+  /** Announces the length that the value of a missing key will reach, so that its record does not move for each element. */
+  expectBytes(length: number): void {
+    this.expectedBytes = Math.min(length, LONGEST_INLINE_BYTES);
+  }
+
+  /** Gives back the room that {@link expectBytes} has taken in vain, for example because elements were repeated. */
+  trim(): void {
+    if (this.length < this.expectedBytes && this.exists) this.moveValue(this.expires);
+    this.expectedBytes = 0;
+  }
+
   resize(length: number, keptBytes: number): void {
     if (length > LONGEST_INLINE_BYTES || this.long !== null) this.resizeOutside(length, keptBytes);
     else {
@@ -289,10 +302,7 @@ export class Entry extends Value {
 
   /** Sets or removes the expire time of a key that exists. */
   setExpiry(atMs: number | null): void {
-    if ((atMs !== null) !== this.expires) {
-      const inlineBytes = this.outside === null ? this.length : 0;
-      this.place(inlineBytes, inlineBytes, atMs !== null);
-    }
+    if ((atMs !== null) !== this.expires) this.moveValue(atMs !== null);
     if (atMs === null) return;
     this.table.expiring.setTime(this.address, atMs);
     this.noteLocalExpiry(atMs);
@@ -380,7 +390,7 @@ export class Entry extends Value {
     if (address === 0) {
       this.type = TypeCode.None;
       this.bytes = NO_BYTES;
-      this.variant = this.start = this.length = this.count = 0;
+      this.variant = this.start = this.length = this.count = this.expectedBytes = 0;
       this.expires = false;
       return this;
     }
@@ -438,11 +448,17 @@ export class Entry extends Value {
     return roomBytes <= neededBytes + (neededBytes >> 1) + ROOM_TO_KEEP_BYTES;
   }
 
+  /** Moves the key to a record without spare room. */
+  private moveValue(expires: boolean): void {
+    const inlineBytes = this.outside === null ? this.length : 0;
+    this.place(inlineBytes, inlineBytes, expires);
+  }
+
   /** Creates or moves the record. */
   private place(length: number, keptBytes: number, expires: boolean): void {
     const isNew = this.address === 0;
     this.address = isNew
-      ? this.createRecord(length, expires)
+      ? this.createRecord(Math.max(length, this.expectedBytes), expires)
       : this.table.move(this.hash, this.address, length, keptBytes, expires);
     this.expires = expires;
     if (this.outside === null) this.showInline();

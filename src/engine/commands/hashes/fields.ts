@@ -93,11 +93,15 @@ function setFields(client: Client, request: Request, name: string): number | nul
   const entry = client.database.at(request, 1);
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return null;
+  // A packed element has a byte for its length.
+  if (!entry.exists)
+    entry.expectBytes(request.argumentBytes - request.lengthOf(0) - request.lengthOf(1) + count - 2);
   let created = 0;
   for (let i = 2; i < count; i += 2) {
     if (setField(hash, request, i)) created++;
     else if (hash.hasTimes) hash.setExpiry(NEVER);
   }
+  entry.trim();
   entry.changed(HSET, (count - 2) / 2);
   return created;
 }

@@ -5,6 +5,9 @@ import type { Client } from '../../server/clients/client.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { writeAs } from '../lookups.js';
 
+/** Up to this many members, a record that is too large at first saves no move. */
+const FEW_MEMBERS = 3;
+
 const ZADD = keyEvent('SortedSet', 'zadd');
 const ZINCR = keyEvent('SortedSet', 'zincr');
 
@@ -45,7 +48,11 @@ export function addMembers(
   const entry = client.database.at(request, 1);
   const set = writeAs(client, entry, SORTED_SET);
   if (set === null) return false;
-  if (!entry.exists) set.expect((count - 1 - first) / step + 1, 0);
+  if (!entry.exists) {
+    set.expect((count - 1 - first) / step + 1, 0);
+    // A member with its score takes fewer bytes than in the request.
+    if (count - first > FEW_MEMBERS * step) entry.expectBytes(request.end - request.startOf(first));
+  }
   const increments = (options & INCR) !== 0;
   let added = 0;
   let updated = 0;
@@ -74,6 +81,7 @@ export function addMembers(
     }
     result = score;
   }
+  entry.trim();
   if (!increments) reply.integer((options & CH) !== 0 ? added + updated : added);
   else if (Number.isNaN(result)) reply.nullBulk();
   else reply.double(result);
