@@ -451,6 +451,8 @@ export interface Processes {
   blockingSleep(ms: number): void;
   /** Absent for a process within a process. */
   startWatchdog?(options: WatchdogOptions): Watchdog;
+  /** Lowers the thresholds of the optimizing compiler. Absent for a process within a process. */
+  optimizeEarly?(): void;
   /** The CPU seconds used by this process. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** The CPU quota of this process's container or service, in cores; Infinity without one. */

@@ -93,6 +93,7 @@ export class Scripting implements ScriptHost {
   createEngine(): ScriptEngine {
     const { server } = this;
     const { processes, random } = server.platform;
+    processes.optimizeEarly?.();
     const heap = new Heap(() => server.memory.process.scriptLimitBytes);
     const engine = new ScriptEngine(
       heap,

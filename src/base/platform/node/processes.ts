@@ -16,6 +16,7 @@ import type {
   Watchdog,
   WatchdogOptions,
 } from '../platform.js';
+import { optimizeEarly } from './compiler-tiers.js';
 import { blockingSleep } from './blocking-sleep.js';
 import { controlGroupQuotaCores } from './control-group.js';
 import { soon } from './event-loop.js';
@@ -82,6 +83,10 @@ export class NodeProcesses implements Processes {
 
   blockingSleep(ms: number): void {
     blockingSleep(ms);
+  }
+
+  optimizeEarly(): void {
+    optimizeEarly();
   }
 
   startWatchdog(options: WatchdogOptions): Watchdog {
