@@ -124,11 +124,21 @@ export function compareRanges(
   return firstEnd - firstStart - (secondEnd - secondStart);
 }
 
+const { charCodeAt } = String.prototype;
+
+/**
+ * For loops over the strings of scripts. V8 has a hidden class for each form of a string, such as a constant, a slice and a
+ * concatenation. Once `text.charCodeAt` has seen five, it looks the method up for each character, which takes three times as long.
+ */
+export function byteAt(text: string, index: number): number {
+  return charCodeAt.call(text, index);
+}
+
 /** Writes a byte string. Returns the position after it. The target needs enough room. */
 export function writeLatin1(target: Buffer, position: number, bytes: string): number {
   const length = bytes.length;
   if (length > SHORT_TEXT_LENGTH) return position + target.latin1Write(bytes, position, length);
-  for (let i = 0; i < length; i++) target[position + i] = bytes.charCodeAt(i);
+  for (let i = 0; i < length; i++) target[position + i] = byteAt(bytes, i);
   return position + length;
 }
 

@@ -1,8 +1,8 @@
 /**
  * Makes requests of the arguments of redis.call. Copying characters out of strings costs more than many commands do. Most
- * arguments are constants or the same keys as in the last such call, so only those that differ from it are written.
+ * arguments are constants or the same keys as in the last call from the same place in the script, so only the others are written.
  */
-import { allocateBytes, writeLatin1 } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES, writeLatin1 } from '../../base/resp/byte-ranges.js';
 import {
   integerLength,
   LONGEST_FORMATTED_DOUBLE,
@@ -14,8 +14,8 @@ import {
 import { Request } from '../../base/resp/request.js';
 import type { CommandTable } from '../server/dispatch/command-table.js';
 import type { Command } from '../server/dispatch/command.js';
-import { interned } from './lua/strings.js';
-import type { LuaValue } from './lua/value.js';
+import { SHORTEST_VIEW } from './lua/strings.js';
+import { noValues, type LuaValue } from './lua/value.js';
 import { argumentBytes } from './result-writer.js';
 
 const ASTERISK = 42;
@@ -24,9 +24,15 @@ const LINE_END_BYTES = 2;
 /** The header and the line end of the longest string. */
 const FRAME_BYTES = '$536870912\r\n\r\n'.length;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
-/** These limit the memory of the remembered calls. */
-const REMEMBERED_CALL_BYTES = 1024;
+/** These limit the memory of the remembered calls. With a power of two their starts would compete for the same cache lines. */
+const REMEMBERED_CALL_BYTES = 1088;
 const MOST_REMEMBERED_CALLS = 512;
+/** Calls share buffers, because the objects of each buffer are further cache misses. */
+const CALLS_PER_PAGE = 32;
+/** One for each bit of a positive small integer. */
+const MOST_COMPARED_WORDS = 30;
+/** An argument that has changed will probably change again, so it is not compared for up to this many calls. */
+const UNCOMPARED_CALLS = 64;
 
 /** The most bytes that the request of these values takes, or -1 if one is neither a string nor a number. */
 export function mostCallBytes(values: readonly LuaValue[], from: number, count: number): number {
@@ -45,101 +51,127 @@ export class EncodedCall {
   readonly request = new Request();
   /** The entry for the first argument in the table of commands. Commands are renamed only at the start. */
   named: Command | undefined = undefined;
-  private readonly buffer: Buffer;
-  /** The arguments that the buffer has, or null if they are not remembered. */
-  private readonly words: LuaValue[] | null;
+  /** The first arguments in the buffer, unless their bits in {@link changing} are set. */
+  private readonly words = noValues();
+  private changing = 0;
+  private calls = 0;
 
-  /** @param remembers only for calls that all have the same name and number of arguments */
+  /** @param comparedWords how many arguments are remembered */
   constructor(
-    readonly capacityBytes: number,
-    remembers: boolean,
-  ) {
-    this.buffer = allocateBytes(capacityBytes);
-    this.words = remembers ? [] : null;
-  }
+    readonly buffer: Buffer,
+    private readonly start: number,
+    private readonly comparedWords: number,
+  ) {}
 
-  write(values: readonly LuaValue[], from: number, count: number): void {
-    const { request, buffer, words } = this;
+  /** Returns false if the name is known to be that of the last call. */
+  write(values: readonly LuaValue[], from: number, count: number): boolean {
+    const { request, buffer, start, words, comparedWords } = this;
     // An argument of another length moves all that follow.
-    let isInPlace = words !== null && words.length === count;
-    let at = isInPlace ? 0 : writeHeader(buffer, 0, ASTERISK, count);
+    let isInPlace = request.count === count;
+    let at = isInPlace ? start : writeHeader(buffer, start, ASTERISK, count);
+    const remembers = !isInPlace || ++this.calls === UNCOMPARED_CALLS;
+    let changing = isInPlace && comparedWords > 0 ? this.changing : -1;
     for (let index = 0; index < count; index++) {
       const value = values[from + index];
-      if (words !== null) {
-        if (isInPlace && words[index] === value) continue;
-        words[index] = value;
+      if (index < comparedWords && (changing & (1 << index)) === 0) {
+        if (!isSameWord(value, words[index])) changing |= 1 << index;
+        else if (isInPlace) continue;
       }
       const word = typeof value === 'string' ? value : wordOf(value as number);
       const length = typeof word === 'string' ? word.length : integerLength(word);
       if (isInPlace && length !== request.lengthOf(index)) {
         isInPlace = false;
-        at = request.endOf(index - 1) + LINE_END_BYTES;
+        at =
+          index === 0
+            ? writeHeader(buffer, start, ASTERISK, count)
+            : request.endOf(index - 1) + LINE_END_BYTES;
       }
       if (!isInPlace) {
         at = writeHeader(buffer, at, DOLLAR, length);
         request.setArgument(index, at, at + length);
         at = writeLineEnd(buffer, at + length);
       }
-      if (typeof word === 'string') writeLatin1(buffer, request.startOf(index), word);
-      else writeInteger(buffer, request.startOf(index), word, length);
+      const to = request.startOf(index);
+      if (typeof word === 'number') writeInteger(buffer, to, word, length);
+      else if (length < SHORTEST_VIEW) writeLatin1(buffer, to, word);
+      // Keys are often concatenations, whose first reading calls into C++ anyway.
+      else buffer.latin1Write(word, to, length);
     }
-    request.setCommand(buffer, 0, isInPlace ? request.end : at, count);
+    request.setCommand(buffer, start, isInPlace ? request.end : at, count);
+    this.changing = changing;
+    if (remembers) this.remember(values, from, Math.min(count, comparedWords));
+    return (changing & 1) !== 0;
+  }
+
+  private remember(values: readonly LuaValue[], from: number, count: number): void {
+    for (let index = 0; index < count; index++) this.words[index] = values[from + index];
+    this.changing = this.calls = 0;
   }
 }
 
 export class CallEncoder {
-  /** By name and number of arguments. Names are mostly constants, which V8 finds without reading their characters. */
-  private readonly remembered = new Map<LuaValue, (EncodedCall | undefined)[]>();
-  private rememberedCount = 0;
+  /** By call site. */
+  private readonly remembered = new Array<EncodedCall | null>(MOST_REMEMBERED_CALLS).fill(null);
+  private page = NO_BYTES;
+  private pageUsedBytes = 0;
   /** For calls that are not remembered. */
-  private other = new EncodedCall(0, false);
+  private other = new EncodedCall(NO_BYTES, 0, 0);
 
   constructor(private readonly commands: Pick<CommandTable, 'findRequested'>) {}
 
   /**
    * The result is valid until the next call.
    * @param mostBytes the result of {@link mostCallBytes}
+   * @param site any number that similar calls share
    */
-  encode(values: readonly LuaValue[], from: number, count: number, mostBytes: number): EncodedCall {
-    const call = mostBytes <= REMEMBERED_CALL_BYTES ? this.remembered.get(values[from])?.[count] : undefined;
-    if (call === undefined) return this.encodeOther(values, from, count, mostBytes);
-    call.write(values, from, count);
+  encode(
+    values: readonly LuaValue[],
+    from: number,
+    count: number,
+    mostBytes: number,
+    site: number,
+  ): EncodedCall {
+    const call =
+      mostBytes <= REMEMBERED_CALL_BYTES
+        ? (this.remembered[site % MOST_REMEMBERED_CALLS] ??= this.newCall())
+        : this.otherFor(mostBytes);
+    if (call.write(values, from, count)) call.named = this.commands.findRequested(call.request);
     return call;
   }
 
   /** Lets go of a large buffer. */
   clear(): void {
-    if (this.other.capacityBytes <= LARGEST_KEPT_BYTES) return;
+    if (this.other.buffer.length <= LARGEST_KEPT_BYTES) return;
     // The client still has the request.
     this.other.request.clear();
-    this.other = new EncodedCall(0, false);
+    this.other = new EncodedCall(NO_BYTES, 0, 0);
   }
 
-  private encodeOther(
-    values: readonly LuaValue[],
-    from: number,
-    count: number,
-    mostBytes: number,
-  ): EncodedCall {
-    if (mostBytes > this.other.capacityBytes)
-      this.other = new EncodedCall(Math.max(mostBytes, Math.min(2 * mostBytes, LARGEST_KEPT_BYTES)), false);
-    const { other } = this;
-    other.write(values, from, count);
-    other.named = this.commands.findRequested(other.request);
-    const name = values[from];
-    const hasRoom = mostBytes <= REMEMBERED_CALL_BYTES && this.rememberedCount < MOST_REMEMBERED_CALLS;
-    if (hasRoom && other.named !== undefined && typeof name === 'string')
-      this.remember(name, count, other.named);
-    return other;
+  private newCall(): EncodedCall {
+    if (this.pageUsedBytes === this.page.length) {
+      this.page = allocateBytes(CALLS_PER_PAGE * REMEMBERED_CALL_BYTES);
+      this.pageUsedBytes = 0;
+    }
+    const start = this.pageUsedBytes;
+    this.pageUsedBytes += REMEMBERED_CALL_BYTES;
+    return new EncodedCall(this.page, start, MOST_COMPARED_WORDS);
   }
 
-  private remember(name: string, count: number, named: Command): void {
-    const byCount = this.remembered.get(name) ?? [];
-    this.remembered.set(interned(name), byCount);
-    const call = (byCount[count] = new EncodedCall(REMEMBERED_CALL_BYTES, true));
-    call.named = named;
-    this.rememberedCount++;
+  private otherFor(mostBytes: number): EncodedCall {
+    if (mostBytes > this.other.buffer.length)
+      this.other = new EncodedCall(
+        allocateBytes(Math.max(mostBytes, Math.min(2 * mostBytes, LARGEST_KEPT_BYTES))),
+        0,
+        0,
+      );
+    return this.other;
   }
+}
+
+/** V8 compares without a call only where it has seen a single type. */
+function isSameWord(value: LuaValue, other: LuaValue): boolean {
+  if (typeof value === 'string') return typeof other === 'string' && value === other;
+  return typeof other === 'number' && value === other;
 }
 
 /** A safe integer is written without a string. The addition turns -0 into 0. */

@@ -14,11 +14,14 @@ import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 
 const LINE_FEED = 10;
+/** A longer array grows with its elements, so that the memory limit can stop it. */
+const MOST_PREALLOCATED_ELEMENTS = 1024;
 
 /** An array, map, set or attribute that does not have all of its elements yet. */
 interface Container {
   readonly table: LuaTable;
-  readonly kind: 'array' | 'map' | 'set' | 'attribute';
+  /** A `list` is an array without nil that already has a place for each element. */
+  readonly kind: 'list' | 'array' | 'map' | 'set' | 'attribute';
   /** The number of missing elements. A pair of a map counts as two. */
   missing: number;
   /** Of a map: the key whose value is the next element. Of an array: the index of the last element. */
@@ -26,11 +29,12 @@ interface Container {
   hasKey: boolean;
   /** The value that stands for the complete container: its table, or a table around that. */
   readonly result: LuaTable;
+  readonly outer: Container | null;
 }
 
 export class ReplyCollector extends OutputBuffer {
   private value: LuaValue = undefined;
-  private containers: Container[] = [];
+  private innermost: Container | null = null;
 
   constructor(
     pool: ChunkPool,
@@ -43,7 +47,7 @@ export class ReplyCollector extends OutputBuffer {
   takeValue(): LuaValue {
     const { value } = this;
     this.value = undefined;
-    if (this.containers.length > 0) this.containers = [];
+    this.innermost = null;
     return value;
   }
 
@@ -131,8 +135,9 @@ export class ReplyCollector extends OutputBuffer {
   }
 
   override arrayHeader(count: number): void {
-    const table = new LuaTable(this.heap);
-    this.open('array', table, table, count);
+    const isList = this.protocol === 2 && count > 0 && count <= MOST_PREALLOCATED_ELEMENTS;
+    const table = new LuaTable(this.heap, new Array<LuaValue>(isList ? count : 0));
+    this.open(isList ? 'list' : 'array', table, table, count);
   }
 
   override mapHeader(pairCount: number): void {
@@ -186,23 +191,22 @@ export class ReplyCollector extends OutputBuffer {
   private open(kind: Container['kind'], table: LuaTable, result: LuaTable, missing: number): void {
     if (this.heap.isExhausted) return;
     if (missing > 0) {
-      this.containers.push({ table, kind, missing, key: undefined, hasKey: false, result });
+      this.innermost = { table, kind, missing, key: undefined, hasKey: false, result, outer: this.innermost };
     } else if (kind !== 'attribute') this.put(result);
   }
 
   /** Adds a complete element to the innermost container. Without a container the element is the reply. */
   private put(element: LuaValue): void {
-    const { containers } = this;
+    const { innermost: container } = this;
     // The command runs to its end, so that its changes are whole. The script gets an error instead of the reply.
     if (this.heap.isExhausted) return;
-    if (containers.length === 0) {
+    if (container === null) {
       this.value = element;
       return;
     }
-    const container = containers[containers.length - 1];
     const { table, kind } = container;
-    container.missing--;
-    if (kind === 'array') this.appendTo(table, container, element);
+    if (kind === 'list') table.array[table.length - container.missing] = element;
+    else if (kind === 'array') this.appendTo(table, container, element);
     else if (kind === 'set') {
       if (element !== undefined) table.set(element, true);
     } else if (container.hasKey) {
@@ -212,8 +216,8 @@ export class ReplyCollector extends OutputBuffer {
       container.key = element;
       container.hasKey = true;
     }
-    if (container.missing > 0) return;
-    containers.pop();
+    if (--container.missing > 0) return;
+    this.innermost = container.outer;
     if (kind !== 'attribute') this.put(container.result);
   }
 

@@ -17,22 +17,12 @@ export function writeResult(
   scriptProtocol: ProtocolVersion,
   depth = 0,
 ): void {
-  switch (typeof value) {
-    case 'string':
-      reply.bulk(value);
-      return;
-    case 'boolean':
-      if (scriptProtocol === 3) reply.boolean(value);
-      else if (value) reply.integer(1);
-      else reply.nullBulk();
-      return;
-    case 'number':
-      writeInteger(reply, value);
-      return;
-    default:
-      if (value instanceof LuaTable) writeTable(reply, value, scriptProtocol, depth);
-      else reply.nullBulk();
-  }
+  if (typeof value === 'string') reply.bulk(value);
+  else if (typeof value === 'number') writeInteger(reply, value);
+  else if (value instanceof LuaTable) writeTable(reply, value, scriptProtocol, depth);
+  else if (typeof value === 'boolean' && scriptProtocol === 3) reply.boolean(value);
+  else if (value === true) reply.integer(1);
+  else reply.nullBulk();
 }
 
 function writeInteger(reply: ReplySink, value: number): void {

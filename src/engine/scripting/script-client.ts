@@ -106,7 +106,13 @@ export class ScriptClient implements Undoer {
       collector.error(DOES_NOT_FIT);
       return collector.takeValue();
     }
-    const { request, named } = this.encoder.encode(values, from, count, mostBytes);
+    const { request, named } = this.encoder.encode(
+      values,
+      from,
+      count,
+      mostBytes,
+      run.parts.engine.machine.callSite,
+    );
     const command = named?.calledBy(request);
     const refusal = this.refusal(run, command, request);
     if (refusal !== null || command === undefined) {

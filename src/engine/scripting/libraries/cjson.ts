@@ -1,5 +1,6 @@
 /** `cjson`: encodes and decodes JSON, with settings that scripts can change. */
 import { BadArgument } from '../lua/error.js';
+import { InPlaceFunction } from '../lua/function.js';
 import { addFunctions, checkInteger, checkString } from '../lua/library/arguments.js';
 import type { Machine } from '../lua/machine.js';
 import { LuaTable } from '../lua/table.js';
@@ -30,15 +31,20 @@ function library(machine: Machine, nullValue: Userdata): LuaTable {
   table.set('null', nullValue);
   table.set('_NAME', 'cjson');
   table.set('_VERSION', '2.1.0');
+  table.set(
+    'encode',
+    new InPlaceFunction((values, from, count, owner) =>
+      new JsonEncoder(owner, settings).encode(onlyArgument(values, from, count)),
+    ),
+  );
+  table.set(
+    'decode',
+    new InPlaceFunction((values, from, count, owner) => {
+      const text = checkString([onlyArgument(values, from, count)], 0);
+      return new JsonDecoder(owner, text, settings, nullValue).decode();
+    }),
+  );
   return addFunctions(table, {
-    encode: (args, owner) => {
-      checkCount(args, 1);
-      return [new JsonEncoder(owner, settings).encode(args[0])];
-    },
-    decode: (args, owner) => {
-      checkCount(args, 1);
-      return [new JsonDecoder(owner, checkString(args, 0), settings, nullValue).decode()];
-    },
     new: (_args, owner) => [library(owner, nullValue)],
     encode_sparse_array: (args) => {
       if (args[0] !== undefined) settings.convertsSparse = checkBoolean(args, 0);
@@ -79,9 +85,9 @@ function library(machine: Machine, nullValue: Userdata): LuaTable {
   });
 }
 
-function checkCount(args: readonly LuaValue[], count: number): void {
-  if (args.length !== count)
-    throw new BadArgument(args.length > count ? count + 1 : count, `expected ${count} argument`);
+function onlyArgument(values: readonly LuaValue[], from: number, count: number): LuaValue {
+  if (count !== 1) throw new BadArgument(count > 1 ? 2 : 1, 'expected 1 argument');
+  return values[from];
 }
 
 function checkBoolean(args: readonly LuaValue[], position: number): boolean {

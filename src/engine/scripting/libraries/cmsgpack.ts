@@ -1,16 +1,18 @@
 /** `cmsgpack`: packs and unpacks MessagePack. */
+import { byteAt } from '../../../base/resp/byte-ranges.js';
+import { ByteOutput, outputBytes, outputView } from '../lua/byte-output.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
+import { InPlaceFunction } from '../lua/function.js';
 import { addFunctions, checkString, MOST_RESULTS, optionalInteger } from '../lua/library/arguments.js';
 import type { Machine } from '../lua/machine.js';
-import type { StringBuilder } from '../../../base/resp/string-builder.js';
-import { STRING_BYTES, builderFor, finishFor, substring } from '../lua/strings.js';
+import { STRING_BYTES, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
 /** Tables that are nested deeper are packed as nil. */
 const MAX_NESTING = 16;
 const UNPACK_ALL = 0;
-/** Converts between a number and its bytes. */
+/** Converts bytes to a number. */
 const view = new DataView(new ArrayBuffer(8));
 
 export function openMessagePack(machine: Machine): void {
@@ -19,13 +21,8 @@ export function openMessagePack(machine: Machine): void {
   library.set('_VERSION', 'lua-cmsgpack 0.4.0');
   library.set('_COPYRIGHT', 'Copyright (C) 2012, Redis Ltd.');
   library.set('_DESCRIPTION', 'MessagePack C implementation for Lua');
+  library.set('pack', new InPlaceFunction(pack));
   addFunctions(library, {
-    pack: (args, owner) => {
-      if (args.length === 0) throw new BadArgument(0, 'MessagePack pack needs input.');
-      const packer = new Packer(builderFor(owner));
-      for (const value of args) packer.pack(value, 0);
-      return [finishFor(owner, packer.output)];
-    },
     unpack: (args, owner) => unpack(owner, checkString(args, 0), UNPACK_ALL, 0, false),
     unpack_one: (args, owner) => unpack(owner, checkString(args, 0), 1, optionalInteger(args, 1, 0), true),
     unpack_limit: (args, owner) => {
@@ -35,6 +32,13 @@ export function openMessagePack(machine: Machine): void {
     },
   });
   machine.globals.set('cmsgpack', library);
+}
+
+function pack(values: readonly LuaValue[], from: number, count: number, machine: Machine): string {
+  if (count === 0) throw new BadArgument(0, 'MessagePack pack needs input.');
+  const packer = new Packer(new ByteOutput(machine));
+  for (let i = from; i < from + count; i++) packer.pack(values[i], 0);
+  return packer.output.finish();
 }
 
 function unpack(
@@ -64,87 +68,69 @@ function unpack(
 }
 
 class Packer {
-  constructor(readonly output: StringBuilder) {}
+  constructor(readonly output: ByteOutput) {}
 
   pack(value: LuaValue, level: number): void {
     const { output } = this;
-    if (typeof value === 'string') {
-      output.add(this.header(value.length, 0xa0, 31, [0xd9, 0xda, 0xdb]));
-      output.add(value);
-    } else if (typeof value === 'boolean') output.add(value ? '\xc3' : '\xc2');
-    else if (typeof value === 'number') output.add(this.number(value));
+    if (typeof value === 'string') this.string(value);
+    else if (typeof value === 'boolean') output.addByte(value ? 0xc3 : 0xc2);
+    else if (typeof value === 'number') this.number(value);
     else if (value instanceof LuaTable && level < MAX_NESTING) this.table(value, level);
-    else output.add('\xc0');
+    else output.addByte(0xc0);
+  }
+
+  private string(text: string): void {
+    const { length } = text;
+    if (length <= 31) this.output.addByte(0xa0 | length);
+    else if (length <= 0xff) outputView.setUint8(this.begin(0xd9, 1), length);
+    else this.wide(0xda, length);
+    this.output.add(text);
   }
 
   private table(table: LuaTable, level: number): void {
-    if (isArray(table)) {
-      const count = table.length;
-      this.output.add(this.header(count, 0x90, 15, [null, 0xdc, 0xdd]));
+    const isMap = !isArray(table);
+    const count = isMap ? table.entryCount : table.length;
+    if (count <= 15) this.output.addByte((isMap ? 0x80 : 0x90) | count);
+    else this.wide(isMap ? 0xde : 0xdc, count);
+    if (!isMap) {
       for (let i = 1; i <= count; i++) this.pack(table.get(i), level + 1);
       return;
     }
-    this.output.add(this.header(table.entryCount, 0x80, 15, [null, 0xde, 0xdf]));
-    table.forEach((key, value) => {
-      this.pack(key, level + 1);
-      this.pack(value, level + 1);
-    });
-  }
-
-  /**
-   * The type and the length of a value. Lengths up to `fixedMax` share one byte with the type. Greater ones follow the type
-   * in one, two or four bytes.
-   */
-  private header(
-    length: number,
-    fixed: number,
-    fixedMax: number,
-    [one, two, four]: readonly [number | null, number, number],
-  ): string {
-    if (length <= fixedMax) return String.fromCharCode(fixed | length);
-    if (one !== null && length <= 0xff) return String.fromCharCode(one, length);
-    if (length <= 0xffff) return String.fromCharCode(two, length >> 8, length & 0xff);
-    view.setUint32(0, length);
-    return String.fromCharCode(four) + this.bytes(4);
-  }
-
-  private number(value: number): string {
-    if (Number.isInteger(value) && Math.abs(value) < 2 ** 63) return this.integer(value);
-    if (Math.fround(value) === value) {
-      view.setFloat32(0, value);
-      return `\xca${this.bytes(4)}`;
+    for (let at = table.nextOccupied(0); at !== -1; at = table.nextOccupied(at + 1)) {
+      this.pack(table.keyAt(at), level + 1);
+      this.pack(table.valueAt(at), level + 1);
     }
-    view.setFloat64(0, value);
-    return `\xcb${this.bytes(8)}`;
   }
 
-  private integer(value: number): string {
-    if (value >= 0) {
-      if (value <= 127) return String.fromCharCode(value);
-      if (value <= 0xff) return String.fromCharCode(0xcc, value);
-      if (value <= 0xffff) return String.fromCharCode(0xcd, value >> 8, value & 0xff);
-      if (value <= 0xffffffff) {
-        view.setUint32(0, value);
-        return `\xce${this.bytes(4)}`;
-      }
-      view.setBigUint64(0, BigInt(value));
-      return `\xcf${this.bytes(8)}`;
-    }
-    if (value >= -32) return String.fromCharCode(value & 0xff);
-    if (value >= -128) return String.fromCharCode(0xd0, value & 0xff);
-    if (value >= -32768) return String.fromCharCode(0xd1, (value >> 8) & 0xff, value & 0xff);
-    if (value >= -2147483648) {
-      view.setInt32(0, value);
-      return `\xd2${this.bytes(4)}`;
-    }
-    view.setBigInt64(0, BigInt(value));
-    return `\xd3${this.bytes(8)}`;
+  private number(value: number): void {
+    if (Number.isInteger(value) && Math.abs(value) < 2 ** 63) this.integer(value);
+    else if (Math.fround(value) === value) outputView.setFloat32(this.begin(0xca, 4), value);
+    else outputView.setFloat64(this.begin(0xcb, 8), value);
   }
 
-  private bytes(count: number): string {
-    let bytes = '';
-    for (let i = 0; i < count; i++) bytes += String.fromCharCode(view.getUint8(i));
-    return bytes;
+  private integer(value: number): void {
+    if (value > 0xffffffff) outputView.setBigUint64(this.begin(0xcf, 8), BigInt(value));
+    else if (value > 0xff) this.wide(0xcd, value);
+    else if (value > 127) outputView.setUint8(this.begin(0xcc, 1), value);
+    else if (value >= -32) this.output.addByte(value & 0xff);
+    else if (value >= -128) outputView.setInt8(this.begin(0xd0, 1), value);
+    else if (value >= -32768) outputView.setInt16(this.begin(0xd1, 2), value);
+    else if (value >= -2147483648) outputView.setInt32(this.begin(0xd2, 4), value);
+    else outputView.setBigInt64(this.begin(0xd3, 8), BigInt(value));
+  }
+
+  /** Writes a type with an unsigned number of two bytes, or the next type with one of four bytes. */
+  private wide(type: number, value: number): void {
+    if (value <= 0xffff) outputView.setUint16(this.begin(type, 2), value);
+    else outputView.setUint32(this.begin(type + 1, 4), value);
+  }
+
+  /** Writes a type. Returns the position of the bytes after it, which the caller writes. */
+  private begin(type: number, sizeBytes: number): number {
+    const at = this.output.reserve(1 + sizeBytes);
+    outputBytes[at] = type;
+    this.output.end = at + 1 + sizeBytes;
+    return at + 1;
   }
 }
 
@@ -152,30 +138,34 @@ class Packer {
 function isArray(table: LuaTable): boolean {
   let max = 0;
   let count = 0;
-  let isPlain = true;
-  table.forEach((key) => {
-    if (typeof key !== 'number' || key <= 0 || !Number.isInteger(key)) isPlain = false;
-    else max = Math.max(max, key);
+  for (let at = table.nextOccupied(0); at !== -1; at = table.nextOccupied(at + 1)) {
+    const key = table.keyAt(at);
+    if (typeof key !== 'number' || key <= 0 || !Number.isInteger(key)) return false;
+    max = Math.max(max, key);
     count++;
-  });
-  return isPlain && max === count;
+  }
+  return max === count;
 }
 
 class Unpacker {
+  private readonly end: number;
+
   constructor(
     private readonly machine: Machine,
     private readonly data: string,
     public offset: number,
-  ) {}
+  ) {
+    this.end = data.length;
+  }
 
   get isAtEnd(): boolean {
-    return this.offset >= this.data.length;
+    return this.offset >= this.end;
   }
 
   next(level = 0): LuaValue {
     if (level > 1000) throw new LuaRuntimeError('Bad data format in input.');
     this.machine.checkAllocations();
-    const code = this.data.charCodeAt(this.take(1));
+    const code = byteAt(this.data, this.take(1));
     if (code <= 0x7f) return code;
     if (code >= 0xe0) return code - 0x100;
     if (code <= 0x8f) return this.map(code & 15, level);
@@ -256,13 +246,13 @@ class Unpacker {
   /** Copies the next bytes to the start of the view. */
   private load(bytes: number): DataView {
     const from = this.take(bytes);
-    for (let i = 0; i < bytes; i++) view.setUint8(i, this.data.charCodeAt(from + i));
+    for (let i = 0; i < bytes; i++) view.setUint8(i, byteAt(this.data, from + i));
     return view;
   }
 
   private take(bytes: number): number {
     const from = this.offset;
-    if (from + bytes > this.data.length) throw new LuaRuntimeError('Missing bytes in input.');
+    if (from + bytes > this.end) throw new LuaRuntimeError('Missing bytes in input.');
     this.offset += bytes;
     return from;
   }

@@ -1,110 +1,88 @@
 /** `cjson.decode`, with the error texts of the original library. */
 import { bytesFromText } from '../../../base/resp/ascii.js';
+import { scratchBytesOf, writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { doubleIn } from '../../../base/resp/number-bytes.js';
+import { sliceBytes } from '../../../base/resp/short-bytes.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
-import { digitsValue, hexNumber } from '../lua/numbers.js';
+import { hexNumber } from '../lua/numbers.js';
 import { isStackOverflow } from '../lua/stack-overflow.js';
-import { STRING_BYTES, builderFor, finishFor, substring } from '../lua/strings.js';
+import { STRING_BYTES } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue, Userdata } from '../lua/value.js';
+import { Json } from './json-characters.js';
 import { ARRAY_MARK, type JsonSettings } from './json-settings.js';
 
 const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
   /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
-const QUOTE = 34;
-const BACKSLASH = 92;
-const ESCAPES: Readonly<Record<string, string | undefined>> = {
-  '"': '"',
-  '\\': '\\',
-  '/': '/',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-};
+const INVALID_NUMBER = /^(?:inf|nan)/i;
+const LONGEST_PLAIN_NUMBER = 20;
+/** In the place of a character after the end of the text. */
+const END = -1;
+/** The letters after a backslash, and the characters that they stand for. */
+const ESCAPE_LETTERS = '"\\/bfnrt';
+const ESCAPED = '"\\/\b\f\n\r\t';
 
-type Token =
-  | 'T_OBJ_BEGIN'
-  | 'T_OBJ_END'
-  | 'T_ARR_BEGIN'
-  | 'T_ARR_END'
-  | 'T_STRING'
-  | 'T_NUMBER'
-  | 'T_BOOLEAN'
-  | 'T_NULL'
-  | 'T_COLON'
-  | 'T_COMMA'
-  | 'T_END'
-  | 'T_ERROR';
+const PUNCTUATION: ReadonlyMap<number, string> = new Map([
+  [Json.ObjectBegin, 'T_OBJ_BEGIN'],
+  [Json.ObjectEnd, 'T_OBJ_END'],
+  [Json.ArrayBegin, 'T_ARR_BEGIN'],
+  [Json.ArrayEnd, 'T_ARR_END'],
+  [Json.Colon, 'T_COLON'],
+  [Json.Comma, 'T_COMMA'],
+  [END, 'T_END'],
+]);
 
+/** The parameters named `expected` are for the error text, in case the next token is invalid. */
 export class JsonDecoder {
+  /** A copy of the text, because bytes are faster to read than characters. Strings are unescaped in place. */
+  private readonly bytes: Buffer;
+  private readonly end: number;
   private position = 0;
   private depth = 0;
-  private token: Token = 'T_END';
-  private tokenStart = 0;
-  private value: LuaValue = undefined;
-  private problem = '';
 
   constructor(
     private readonly machine: Machine,
     private readonly text: string,
     private readonly settings: JsonSettings,
     private readonly nullValue: Userdata,
-  ) {}
+  ) {
+    this.bytes = scratchBytesOf(text);
+    this.end = text.length;
+  }
 
   decode(): LuaValue {
-    if (this.text.length >= 2 && (this.text[0] === '\0' || this.text[1] === '\0')) {
+    if (this.end >= 2 && (this.bytes[0] === 0 || this.bytes[1] === 0)) {
       throw new LuaRuntimeError('JSON parser does not support UTF-16 or UTF-32');
     }
-    this.next();
     try {
       const value = this.readValue();
-      this.next();
-      if (!this.isAt('T_END')) this.fail('the end');
+      if (this.peek() !== END) this.failAtToken('the end');
       return value;
     } catch (error) {
       throw isStackOverflow(error) ? this.depthError() : error;
     }
   }
 
-  /** Reads the value that begins with the current token. */
   private readValue(): LuaValue {
     this.machine.checkAllocations();
-    switch (this.token) {
-      case 'T_STRING':
-      case 'T_NUMBER':
-      case 'T_BOOLEAN':
-        return this.value;
-      case 'T_NULL':
-        return this.nullValue;
-      case 'T_OBJ_BEGIN':
-        return this.readObject();
-      case 'T_ARR_BEGIN':
-        return this.readArray();
-      default:
-        return this.fail('value');
-    }
+    const code = this.peek();
+    if (code === Json.ObjectBegin) return this.readObject();
+    return code === Json.ArrayBegin ? this.readArray() : this.readScalar(code, 'value');
   }
 
   private readObject(): LuaTable {
     this.descend();
     const table = new LuaTable(this.machine.heap);
-    this.next();
-    if (!this.isAt('T_OBJ_END')) {
-      for (;;) {
-        if (!this.isAt('T_STRING')) this.fail('object key string');
-        const key = this.value;
-        this.next();
-        if (!this.isAt('T_COLON')) this.fail('colon');
-        this.next();
+    if (!this.accept(Json.ObjectEnd)) {
+      do {
+        if (this.peek() !== Json.Quote) this.failAtToken('object key string');
+        const key = this.readString('object key string');
+        if (!this.accept(Json.Colon)) this.failAtToken('colon');
         table.set(key, this.readValue());
-        this.next();
-        if (this.isAt('T_OBJ_END')) break;
-        if (!this.isAt('T_COMMA')) this.fail('comma or object end');
-        this.next();
-      }
+      } while (this.accept(Json.Comma));
+      if (!this.accept(Json.ObjectEnd)) this.failAtToken('comma or object end');
     }
     this.depth--;
     return table;
@@ -118,25 +96,17 @@ export class JsonDecoder {
       table.metatable.set(ARRAY_MARK, true);
       table.metatable.isReadOnly = true;
     }
-    this.next();
-    if (!this.isAt('T_ARR_END')) {
-      for (;;) {
-        table.append(this.readValue());
-        this.next();
-        if (this.isAt('T_ARR_END')) break;
-        if (!this.isAt('T_COMMA')) this.fail('comma or array end');
-        this.next();
-      }
+    if (!this.accept(Json.ArrayEnd)) {
+      do table.append(this.readValue());
+      while (this.accept(Json.Comma));
+      if (!this.accept(Json.ArrayEnd)) this.failAtToken('comma or array end');
     }
     this.depth--;
     return table;
   }
 
-  private isAt(token: Token): boolean {
-    return this.token === token;
-  }
-
   private descend(): void {
+    this.position++;
     if (++this.depth > this.settings.decodeMaxDepth) throw this.depthError();
   }
 
@@ -146,145 +116,124 @@ export class JsonDecoder {
     );
   }
 
-  private fail(expected: string): never {
-    const found = this.token === 'T_ERROR' ? this.problem : this.token;
-    throw new LuaRuntimeError(`Expected ${expected} but found ${found} at character ${this.tokenStart + 1}`);
+  private fail(expected: string, found: string, position = this.position): never {
+    throw new LuaRuntimeError(`Expected ${expected} but found ${found} at character ${position + 1}`);
   }
 
-  private next(): void {
-    const { text } = this;
-    while (this.position < text.length && isBlank(text.charCodeAt(this.position))) this.position++;
-    this.tokenStart = this.position;
-    if (this.position >= text.length) {
-      this.token = 'T_END';
-      return;
+  private failAtToken(expected: string): never {
+    const code = this.peek();
+    const start = this.position;
+    const type = typeof this.readScalar(code, expected);
+    this.fail(expected, type === 'object' ? 'T_NULL' : `T_${type.toUpperCase()}`, start);
+  }
+
+  /** Skips blanks, and returns the first character of the next token. */
+  private peek(): number {
+    for (; this.position < this.end; this.position++) {
+      const code = this.bytes[this.position];
+      if (!isBlank(code)) return code;
     }
-    const first = text[this.position];
-    const punctuation = punctuationOf(first);
-    if (punctuation !== undefined) {
-      this.position++;
-      this.token = punctuation;
-    } else if (first === '"') this.readString();
-    else if (first === '-' || (first >= '0' && first <= '9')) this.readNumber();
-    else if (this.acceptWord('true')) this.setValue('T_BOOLEAN', true);
-    else if (this.acceptWord('false')) this.setValue('T_BOOLEAN', false);
-    else if (this.acceptWord('null')) this.token = 'T_NULL';
-    else if (
-      this.settings.decodesInvalidNumbers &&
-      /^(?:inf|nan)/i.test(text.slice(this.position, this.position + 3))
-    ) {
-      this.readNumber();
-    } else this.setProblem('invalid token');
+    return END;
+  }
+
+  private accept(code: Json): boolean {
+    if (this.peek() !== code) return false;
+    this.position++;
+    return true;
   }
 
   private acceptWord(word: string): boolean {
-    if (!this.text.startsWith(word, this.position)) return false;
+    const { bytes, position } = this;
+    if (position + word.length > this.end) return false;
+    for (let i = 0; i < word.length; i++) if (bytes[position + i] !== word.charCodeAt(i)) return false;
     this.position += word.length;
     return true;
   }
 
-  private setValue(token: Token, value: LuaValue): void {
-    this.token = token;
-    this.value = value;
+  private readScalar(code: number, expected: string): LuaValue {
+    if (code === Json.Quote) return this.readString(expected);
+    if (code === Json.Minus || isDigit(code)) return this.readNumber(expected);
+    if (this.acceptWord('true')) return true;
+    if (this.acceptWord('false')) return false;
+    if (this.acceptWord('null')) return this.nullValue;
+    const { text, position } = this;
+    if (this.settings.decodesInvalidNumbers && INVALID_NUMBER.test(text.slice(position, position + 3)))
+      return this.matchNumber(expected);
+    return this.fail(expected, PUNCTUATION.get(code) ?? 'invalid token');
   }
 
-  private setProblem(problem: string): void {
-    this.token = 'T_ERROR';
-    this.problem = problem;
-    this.tokenStart = this.position;
+  /** A short number without an exponent and without leading zeros needs no pattern. */
+  private readNumber(expected: string): number {
+    const { bytes, position } = this;
+    const first = bytes[position] === Json.Minus ? position + 1 : position;
+    const point = this.digitsEnd(first);
+    const end = point < this.end && bytes[point] === Json.Point ? this.digitsEnd(point + 1) : point;
+    const isPlain = point === first + 1 || (point > first && bytes[first] !== Json.Zero);
+    if (!isPlain || end - position > LONGEST_PLAIN_NUMBER || (end < this.end && !endsValue(bytes[end])))
+      return this.matchNumber(expected);
+    this.position = end;
+    return doubleIn(bytes, position, end);
   }
 
-  private readNumber(): void {
-    if (this.acceptPlainInteger()) return;
+  private digitsEnd(start: number): number {
+    let at = start;
+    while (at < this.end && isDigit(this.bytes[at])) at++;
+    return at;
+  }
+
+  private matchNumber(expected: string): number {
     const pattern = this.settings.decodesInvalidNumbers ? LAX_NUMBER : STRICT_NUMBER;
     pattern.lastIndex = this.position;
     const match = pattern.exec(this.text);
-    if (match === null || match[0] === '') {
-      this.setProblem('invalid number');
-      return;
-    }
+    if (match === null) this.fail(expected, 'invalid number');
     this.position += match[0].length;
-    this.setValue('T_NUMBER', numberFrom(match[0], match[1]));
+    return numberFrom(match[0], match[1]);
   }
 
-  /** Reads digits that begin with 1 to 9 and that punctuation follows. Other numbers need a pattern. */
-  private acceptPlainInteger(): boolean {
-    const { text, position } = this;
-    let end = position;
-    while (end < text.length && digitsValue(text, end, end + 1) >= 0) end++;
-    if (text[position] === '0' || end === text.length || punctuationOf(text[end]) === undefined) return false;
-    const value = digitsValue(text, position, end);
-    if (value < 0) return false;
-    this.position = end;
-    this.setValue('T_NUMBER', value);
-    return true;
-  }
-
-  private readString(): void {
+  private readString(expected: string): string {
+    const { bytes, end } = this;
+    const start = this.position + 1;
+    let at = start;
+    while (at < end && bytes[at] !== Json.Quote && bytes[at] !== Json.Backslash) at++;
+    this.position = at;
+    const length = (at < end && bytes[at] === Json.Quote ? at : this.unescapeRest(expected)) - start;
     this.position++;
-    let bytes = this.readPlainRun();
-    if (this.text[this.position] === '\\') {
-      const builder = builderFor(this.machine);
-      builder.add(bytes);
-      while (this.text[this.position] === '\\') {
-        const escaped = this.readEscape();
-        if (escaped === null) return;
-        builder.add(escaped);
-        builder.add(this.readPlainRun());
-      }
-      bytes = finishFor(this.machine, builder);
-    }
-    if (this.position === this.text.length) {
-      this.setProblem('unexpected end of string');
-      return;
-    }
-    this.position++;
-    this.machine.account(STRING_BYTES);
-    this.setValue('T_STRING', bytes);
+    this.machine.account(STRING_BYTES + length);
+    return sliceBytes(bytes, start, length);
   }
 
-  /** Reads up to a quote, a backslash or the end. */
-  private readPlainRun(): string {
-    const { text, position } = this;
-    let end = position;
-    for (; end < text.length; end++) {
-      const code = text.charCodeAt(end);
-      if (code === QUOTE || code === BACKSLASH) break;
+  /** Reads up to the closing quote. Returns the end of the unescaped bytes. */
+  private unescapeRest(expected: string): number {
+    const { bytes, end } = this;
+    for (let to = this.position; this.position < end;) {
+      const code = bytes[this.position];
+      if (code === Json.Quote) return to;
+      if (code === Json.Backslash) to = writeLatin1(bytes, to, this.readEscape(expected));
+      else bytes[to++] = bytes[this.position++];
     }
-    this.position = end;
-    return substring(this.machine, text, position, end);
+    return this.fail(expected, 'unexpected end of string');
   }
 
-  /** Reads an escape sequence. Returns its bytes, or null when it is invalid. */
-  private readEscape(): string | null {
-    const { text } = this;
-    const letter = text[this.position + 1] ?? '';
-    if (letter === 'u') return this.readUnicode();
-    const simple = ESCAPES[letter];
-    if (simple === undefined) {
-      this.setProblem('invalid escape code');
-      return null;
-    }
+  private readEscape(expected: string): string {
+    const letter = this.text.charAt(this.position + 1);
+    if (letter === 'u') return this.readUnicode() ?? this.fail(expected, 'invalid unicode escape code');
+    const index = letter === '' ? -1 : ESCAPE_LETTERS.indexOf(letter);
+    if (index < 0) this.fail(expected, 'invalid escape code');
     this.position += 2;
-    return simple;
+    return ESCAPED[index];
   }
 
   private readUnicode(): string | null {
     const first = this.codeUnit(this.position);
-    if (first === null) return this.badUnicode();
+    if (first === null) return null;
     if (first < 0xd800 || first > 0xdfff) {
       this.position += 6;
       return bytesFromText(String.fromCharCode(first));
     }
     const second = this.codeUnit(this.position + 6);
-    if (first > 0xdbff || second === null || second < 0xdc00 || second > 0xdfff) return this.badUnicode();
+    if (first > 0xdbff || second === null || second < 0xdc00 || second > 0xdfff) return null;
     this.position += 12;
     return bytesFromText(String.fromCharCode(first, second));
-  }
-
-  private badUnicode(): null {
-    this.setProblem('invalid unicode escape code');
-    return null;
   }
 
   private codeUnit(position: number): number | null {
@@ -293,27 +242,16 @@ export class JsonDecoder {
   }
 }
 
-function punctuationOf(character: string): Token | undefined {
-  switch (character) {
-    case '{':
-      return 'T_OBJ_BEGIN';
-    case '}':
-      return 'T_OBJ_END';
-    case '[':
-      return 'T_ARR_BEGIN';
-    case ']':
-      return 'T_ARR_END';
-    case ':':
-      return 'T_COLON';
-    case ',':
-      return 'T_COMMA';
-    default:
-      return undefined;
-  }
+function isDigit(code: number): boolean {
+  return code >= Json.Zero && code <= Json.Nine;
+}
+
+function endsValue(code: number): boolean {
+  return code === Json.Comma || code === Json.ObjectEnd || code === Json.ArrayEnd || isBlank(code);
 }
 
 function isBlank(code: number): boolean {
-  return code === 32 || code === 9 || code === 10 || code === 13;
+  return code <= 32 && (code === 32 || code === 9 || code === 10 || code === 13);
 }
 
 function numberFrom(text: string, hexDigits: string | undefined): number {

@@ -1,16 +1,21 @@
 /** `cjson.encode`. */
+import { byteAt, writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { LONGEST_FORMATTED_DOUBLE, writeDouble } from '../../../base/resp/number-bytes.js';
+import { ByteOutput, outputBytes } from '../lua/byte-output.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
-import { formatGeneral } from '../lua/numbers.js';
+import { formatGeneral, isShortDecimal } from '../lua/numbers.js';
 import { isStackOverflow } from '../lua/stack-overflow.js';
-import type { StringBuilder } from '../../../base/resp/string-builder.js';
-import { builderFor, finishFor } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import { typeName, Userdata, type LuaValue } from '../lua/value.js';
+import { Json } from './json-characters.js';
 import { ARRAY_MARK, type JsonSettings } from './json-settings.js';
 
 const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
-const ESCAPED = /[\0-\x1f"\\/\x7f]/g;
+/** For a longer string a search and a copy in C++ are faster than a loop. */
+const SHORT_STRING_BYTES = 48;
+const LONGEST_ESCAPE_BYTES = 6;
+const ESCAPED_AT_ONCE = 1024;
 const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
   '\b': '\\b',
   '\t': '\\t',
@@ -21,79 +26,80 @@ const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
   '\\': '\\\\',
   '/': '\\/',
 };
+/** By byte; null for one that needs no escape. */
+const ESCAPES = Array.from({ length: 256 }, (_, code) => escapeOf(String.fromCharCode(code)));
 
 export class JsonEncoder {
   private depth = 0;
-  private readonly output: StringBuilder;
+  private readonly output: ByteOutput;
 
   constructor(
-    private readonly machine: Machine,
+    machine: Machine,
     private readonly settings: JsonSettings,
   ) {
-    this.output = builderFor(machine);
+    this.output = new ByteOutput(machine);
   }
 
   encode(value: LuaValue): string {
     try {
-      this.write('', value);
+      this.write(value);
     } catch (error) {
       throw isStackOverflow(error) ? this.depthError() : error;
     }
-    return finishFor(this.machine, this.output);
+    return this.output.finish();
   }
 
-  /** Writes a value after its comma or its key. */
-  private write(prefix: string, value: LuaValue): void {
-    if (value instanceof LuaTable) this.table(prefix, value);
-    else this.output.add(prefix + this.scalar(value));
+  private write(value: LuaValue): void {
+    if (typeof value === 'string') this.string(value);
+    else if (typeof value === 'number') this.number(value);
+    else if (value instanceof LuaTable) this.table(value);
+    else this.output.add(literalOf(value));
   }
 
-  private scalar(value: LuaValue): string {
-    switch (typeof value) {
-      case 'undefined':
-        return 'null';
-      case 'boolean':
-        return String(value);
-      case 'number':
-        return this.number(value);
-      case 'string':
-        return this.string(value);
-      default:
-        if (value instanceof Userdata) return 'null';
-        throw new LuaRuntimeError(`Cannot serialise ${typeName(value)}: type not supported`);
+  private string(text: string): void {
+    const { output } = this;
+    const { length } = text;
+    output.addByte(Json.Quote);
+    if (length > SHORT_STRING_BYTES && !NEEDS_ESCAPE.test(text)) output.add(text);
+    else
+      for (let at = 0; at < length; at += ESCAPED_AT_ONCE)
+        this.escape(text, at, Math.min(length, at + ESCAPED_AT_ONCE));
+    output.addByte(Json.Quote);
+  }
+
+  private escape(text: string, start: number, end: number): void {
+    let to = this.output.reserve((end - start) * LONGEST_ESCAPE_BYTES);
+    for (let at = start; at < end; at++) {
+      const code = byteAt(text, at) & 0xff;
+      const escape = ESCAPES[code];
+      if (escape === null) outputBytes[to++] = code;
+      else to = writeLatin1(outputBytes, to, escape);
     }
+    this.output.end = to;
   }
 
-  private string(text: string): string {
-    if (!NEEDS_ESCAPE.test(text)) return `"${text}"`;
-    return `"${builderFor(this.machine).addReplaced(text, ESCAPED, escapeOf).finish()}"`;
-  }
-
-  private number(value: number): string {
-    if (!Number.isFinite(value)) {
-      if (this.settings.encodesInvalidNumbers === 'null') return 'null';
-      if (this.settings.encodesInvalidNumbers === false) {
-        throw new LuaRuntimeError('Cannot serialise number: must not be NaN or Inf');
-      }
-      return formatGeneral(value, this.settings.numberPrecision);
-    }
-    const isShort = Number.isInteger(value) && Math.abs(value) < 1e14 && this.settings.numberPrecision >= 14;
-    return isShort && !Object.is(value, -0)
-      ? String(value)
-      : formatGeneral(value, this.settings.numberPrecision);
+  private number(value: number): void {
+    const { output } = this;
+    const { numberPrecision, encodesInvalidNumbers } = this.settings;
+    if (isShortDecimal(value) && numberPrecision >= 14)
+      output.end = writeDouble(outputBytes, output.reserve(LONGEST_FORMATTED_DOUBLE), value);
+    else if (Number.isFinite(value) || encodesInvalidNumbers === true)
+      output.add(formatGeneral(value, numberPrecision));
+    else if (encodesInvalidNumbers === 'null') output.add('null');
+    else throw new LuaRuntimeError('Cannot serialise number: must not be NaN or Inf');
   }
 
   private depthError(): LuaRuntimeError {
     return new LuaRuntimeError(`Cannot serialise, excessive depth (${this.depth})`);
   }
 
-  private table(prefix: string, table: LuaTable): void {
+  private table(table: LuaTable): void {
     if (++this.depth > this.settings.encodeMaxDepth) throw this.depthError();
     const mark = table.metatable?.get(ARRAY_MARK);
     const isMarked = mark !== undefined && mark !== false;
     const length = isMarked ? table.length : this.arrayLength(table);
-    if (isMarked || length > 0) this.array(prefix, table, length);
-    else this.object(prefix, table);
+    if (isMarked || length > 0) this.array(table, length);
+    else this.object(table);
     this.depth--;
   }
 
@@ -101,14 +107,12 @@ export class JsonEncoder {
   private arrayLength(table: LuaTable): number {
     let max = 0;
     let count = 0;
-    let isArray = true;
-    table.forEach((key) => {
-      if (typeof key === 'number' && Number.isInteger(key) && key >= 1) {
-        max = Math.max(max, key);
-        count++;
-      } else isArray = false;
-    });
-    if (!isArray) return -1;
+    for (let at = table.nextOccupied(0); at !== -1; at = table.nextOccupied(at + 1)) {
+      const key = table.keyAt(at);
+      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return -1;
+      max = Math.max(max, key);
+      count++;
+    }
     const { sparseRatio, sparseSafe, convertsSparse } = this.settings;
     if (sparseRatio > 0 && max > count * sparseRatio && max > sparseSafe) {
       if (!convertsSparse) throw new LuaRuntimeError('Cannot serialise table: excessively sparse array');
@@ -117,28 +121,46 @@ export class JsonEncoder {
     return max;
   }
 
-  private array(prefix: string, table: LuaTable, length: number): void {
-    this.output.add(`${prefix}[`);
-    for (let i = 1; i <= length; i++) this.write(i > 1 ? ',' : '', table.get(i));
-    this.output.add(']');
+  private array(table: LuaTable, length: number): void {
+    const { output } = this;
+    output.addByte(Json.ArrayBegin);
+    for (let i = 1; i <= length; i++) {
+      if (i > 1) output.addByte(Json.Comma);
+      this.write(table.get(i));
+    }
+    output.addByte(Json.ArrayEnd);
   }
 
-  private object(prefix: string, table: LuaTable): void {
-    this.output.add(`${prefix}{`);
+  private object(table: LuaTable): void {
+    const { output } = this;
+    output.addByte(Json.ObjectBegin);
     const first = table.nextOccupied(0);
     for (let at = first; at !== -1; at = table.nextOccupied(at + 1)) {
-      this.write(`${at === first ? '' : ','}${this.key(table.keyAt(at))}:`, table.valueAt(at));
+      if (at !== first) output.addByte(Json.Comma);
+      this.key(table.keyAt(at));
+      output.addByte(Json.Colon);
+      this.write(table.valueAt(at));
     }
-    this.output.add('}');
+    output.addByte(Json.ObjectEnd);
   }
 
-  private key(key: LuaValue): string {
-    if (typeof key === 'number') return `"${this.number(key)}"`;
+  private key(key: LuaValue): void {
     if (typeof key === 'string') return this.string(key);
-    throw new LuaRuntimeError(`Cannot serialise ${typeName(key)}: table key must be a number or string`);
+    if (typeof key !== 'number')
+      throw new LuaRuntimeError(`Cannot serialise ${typeName(key)}: table key must be a number or string`);
+    this.output.addByte(Json.Quote);
+    this.number(key);
+    this.output.addByte(Json.Quote);
   }
 }
 
-function escapeOf(character: string): string {
+function literalOf(value: LuaValue): string {
+  if (typeof value === 'boolean') return value ? 'true' : 'false';
+  if (value === undefined || value instanceof Userdata) return 'null';
+  throw new LuaRuntimeError(`Cannot serialise ${typeName(value)}: type not supported`);
+}
+
+function escapeOf(character: string): string | null {
+  if (!NEEDS_ESCAPE.test(character)) return null;
   return SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

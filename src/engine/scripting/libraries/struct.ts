@@ -1,4 +1,6 @@
 /** `struct`: packs numbers and strings in the layout of C structures. */
+import { byteAt } from '../../../base/resp/byte-ranges.js';
+import { ByteOutput } from '../lua/byte-output.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import {
@@ -9,12 +11,15 @@ import {
   optionalInteger,
 } from '../lua/library/arguments.js';
 import { toInt64 } from '../lua/library/format.js';
-import { builderFor, finishFor, substring } from '../lua/strings.js';
+import { substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
 import type { LuaValue } from '../lua/value.js';
 
 const MAX_INTEGER_BYTES = 32;
 const MAX_ALIGNMENT = 8;
+/** A number in little-endian order. The bytes of an integer beyond these are zero. */
+const NUMBER_BYTES = 8;
+const view = new DataView(new ArrayBuffer(NUMBER_BYTES));
 
 /** One directive of a format. */
 type Item =
@@ -135,7 +140,7 @@ function sizeOf(item: Item): number {
 
 function pack(args: LuaValue[], machine: Machine): LuaValue[] {
   const reader = new FormatReader(checkString(args, 0));
-  const packed = builderFor(machine);
+  const packed = new ByteOutput(machine);
   let argument = 1;
   while (!reader.isAtEnd) {
     const item = reader.next();
@@ -143,11 +148,14 @@ function pack(args: LuaValue[], machine: Machine): LuaValue[] {
     packed.add('\0'.repeat(reader.paddingBefore(item, packed.length)));
     switch (item.kind) {
       case 'integer':
-        packed.add(integerBytes(checkNumber(args, argument++), item.bytes, reader.isLittle));
+        view.setBigInt64(0, toInt64(checkNumber(args, argument++)), true);
+        addNumber(packed, item.bytes, reader.isLittle);
         break;
       case 'float':
       case 'double':
-        packed.add(floatBytes(checkNumber(args, argument++), item.kind, reader.isLittle));
+        if (item.kind === 'float') view.setFloat32(0, checkNumber(args, argument++), true);
+        else view.setFloat64(0, checkNumber(args, argument++), true);
+        addNumber(packed, sizeOf(item), reader.isLittle);
         break;
       case 'padding':
         packed.add('\0');
@@ -164,7 +172,7 @@ function pack(args: LuaValue[], machine: Machine): LuaValue[] {
       }
     }
   }
-  return [finishFor(machine, packed)];
+  return [packed.finish()];
 }
 
 function unpack(args: LuaValue[], machine: Machine): LuaValue[] {
@@ -229,36 +237,27 @@ function size(args: LuaValue[]): LuaValue[] {
   return [total];
 }
 
-function integerBytes(value: number, bytes: number, isLittle: boolean): string {
-  let rest = BigInt.asUintN(64, toInt64(value));
-  const codes: number[] = [];
-  for (let i = 0; i < bytes; i++) {
-    codes.push(Number(rest & 0xffn));
-    rest >>= 8n;
+/** Writes the number that {@link view} has. */
+function addNumber(output: ByteOutput, sizeBytes: number, isLittle: boolean): void {
+  for (let i = 0; i < sizeBytes; i++) {
+    const at = isLittle ? i : sizeBytes - 1 - i;
+    output.addByte(at < NUMBER_BYTES ? view.getUint8(at) : 0);
   }
-  if (!isLittle) codes.reverse();
-  return Buffer.from(codes).toString('latin1');
+}
+
+function loadNumber(bytes: string, isLittle: boolean): void {
+  const { length } = bytes;
+  for (let i = 0; i < NUMBER_BYTES; i++)
+    view.setUint8(i, i < length ? byteAt(bytes, isLittle ? i : length - 1 - i) : 0);
 }
 
 function integerFrom(bytes: string, isSigned: boolean, isLittle: boolean): number {
-  let value = 0n;
-  for (let i = 0; i < bytes.length; i++) {
-    const code = bytes.charCodeAt(isLittle ? bytes.length - 1 - i : i);
-    value = BigInt.asUintN(64, (value << 8n) | BigInt(code));
-  }
-  const bits = Math.min(64, bytes.length * 8);
-  return Number(isSigned ? BigInt.asIntN(bits, value) : value);
-}
-
-function floatBytes(value: number, kind: 'float' | 'double', isLittle: boolean): string {
-  const view = new DataView(new ArrayBuffer(kind === 'float' ? 4 : 8));
-  if (kind === 'float') view.setFloat32(0, value, isLittle);
-  else view.setFloat64(0, value, isLittle);
-  return Buffer.from(view.buffer).toString('latin1');
+  loadNumber(bytes, isLittle);
+  const value = view.getBigUint64(0, true);
+  return Number(isSigned ? BigInt.asIntN(Math.min(64, bytes.length * 8), value) : value);
 }
 
 function floatFrom(bytes: string, kind: 'float' | 'double', isLittle: boolean): number {
-  const view = new DataView(new ArrayBuffer(8));
-  for (let i = 0; i < bytes.length; i++) view.setUint8(i, bytes.charCodeAt(i));
-  return kind === 'float' ? view.getFloat32(0, isLittle) : view.getFloat64(0, isLittle);
+  loadNumber(bytes, isLittle);
+  return kind === 'float' ? view.getFloat32(0, true) : view.getFloat64(0, true);
 }

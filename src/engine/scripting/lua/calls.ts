@@ -2,11 +2,11 @@
 import { LuaFrame, type Coroutine, type ResultTarget } from './coroutine.js';
 import { Closure, type Cell, type Prototype } from './function.js';
 import type { Machine } from './machine.js';
-import type { LuaValue } from './value.js';
+import { noValues, type LuaValue } from './value.js';
 
 /** The maximum depth of nested calls. */
 const MAX_FRAMES = 20_000;
-const NO_VALUES: LuaValue[] = [];
+const NO_VALUES = noValues();
 const NO_CELLS: readonly Cell[] = [];
 
 /** Creates a closure inside the function of a frame. */

@@ -4,7 +4,7 @@ import type { OperandName, Prototype, UpvalueSource } from './function.js';
 import type { Op } from './interpreter.js';
 import { INSTRUCTION_SIZE } from './interpreter.js';
 import { interned } from './strings.js';
-import type { LuaValue } from './value.js';
+import { noValues, type LuaValue } from './value.js';
 
 const PROTOTYPE_BYTES = 1000;
 const INSTRUCTION_BYTES = 24;
@@ -13,12 +13,15 @@ const CONSTANT_BYTES = 32;
 
 export class CodeBuffer {
   readonly prototypes: Prototype[] = [];
-  readonly chunkValues: LuaValue[] = [];
+  readonly chunkValues = noValues();
   /** The next free register. */
   free = 0;
   private readonly code: number[] = [];
+  /** The operand lists of all calls, and the positions of the instructions that refer to them. */
+  private readonly operandLists: number[] = [];
+  private readonly calls: number[] = [];
   private readonly lines: number[] = [];
-  private readonly constants: LuaValue[] = [];
+  private readonly constants = noValues();
   private readonly constantIndexes = new Map<unknown, number>();
   private readonly names = new Map<number, readonly (OperandName | null)[]>();
   private registerCount = 2;
@@ -42,6 +45,15 @@ export class CodeBuffer {
     this.lines.push(line);
     if (names?.some((name) => name !== null) === true) this.names.set(position / INSTRUCTION_SIZE, names);
     return position;
+  }
+
+  /** Gives the call at a position its operand list (see `CallList` in interpreter.ts). */
+  addOperandList(position: number, chunkValue: number, moves: readonly number[]): void {
+    const { operandLists } = this;
+    this.calls.push(position);
+    this.code[position + 4] = operandLists.length;
+    operandLists.push(0, chunkValue, moves.length);
+    for (const word of moves) operandLists.push(word);
   }
 
   /** Sets the target of jumps: by default the next instruction. */
@@ -77,12 +89,13 @@ export class CodeBuffer {
       readonly upvalues: readonly UpvalueSource[];
     },
   ): Prototype {
+    for (const position of this.calls) this.code[position + 4] += this.code.length;
     return {
       chunkName: description.chunkName,
       parameterCount: description.parameterCount,
       isVararg: description.isVararg,
       upvalues: description.upvalues,
-      code: Int32Array.from(this.code),
+      code: Int32Array.from(this.code.concat(this.operandLists)),
       lines: Int32Array.from(this.lines),
       constants: this.constants,
       chunkValues: this.chunkValues,
@@ -96,6 +109,7 @@ export class CodeBuffer {
   private memoryBytes(): number {
     let bytes =
       PROTOTYPE_BYTES + this.lines.length * INSTRUCTION_BYTES + this.names.size * OPERAND_NAMES_BYTES;
+    bytes += this.operandLists.length * Int32Array.BYTES_PER_ELEMENT;
     for (const constant of this.constants)
       bytes += CONSTANT_BYTES + (typeof constant === 'string' ? constant.length : 0);
     for (const inner of this.prototypes) bytes += inner.memoryBytes;

@@ -1,7 +1,7 @@
 /** Coroutines. Each has its own stack of frames. The script itself also runs in a coroutine. */
 import type { Callback, Closure, LuaFunction } from './function.js';
 import type { Heap } from './heap.js';
-import type { LuaValue } from './value.js';
+import { noValues, type LuaValue } from './value.js';
 
 /** A running Lua function. */
 export class LuaFrame {
@@ -51,7 +51,7 @@ export interface ResultTarget {
 export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
 const LARGEST_KEPT_STACK = 256;
-const EMPTY_STACK = Array.from({ length: LARGEST_KEPT_STACK }, (): LuaValue => undefined);
+const EMPTY_STACK: LuaValue[] = [...new Array<undefined>(LARGEST_KEPT_STACK)];
 /** A value in a list of arguments. */
 export const VALUE_BYTES = 8;
 const COROUTINE_BYTES = 600;
@@ -60,7 +60,7 @@ const STACK_PLACE_BYTES = 48;
 
 export class Coroutine {
   readonly typeName = 'thread';
-  stack: LuaValue[] = [];
+  stack = noValues();
   readonly frames: Frame[] = [];
   status: 'suspended' | 'running' | 'normal' | 'dead' = 'suspended';
   /** The coroutine that resumed this one. */

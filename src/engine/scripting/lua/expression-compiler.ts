@@ -60,7 +60,10 @@ export class ExpressionCompiler {
         return;
       case 'index': {
         const { free } = code;
-        const object = this.operand(expression.object);
+        const { object: source } = expression;
+        const isGlobalField = source.kind === 'global' && expression.key.kind === 'constant';
+        const object = isGlobalField ? code.reserve() : this.operand(source);
+        if (isGlobalField) code.emit(Op.GetGlobal, object, code.constant(source.name), 1, source.line);
         const key = this.operand(expression.key);
         code.emit(Op.GetTable, at, object, key, expression.line, [null, nameOf(expression.object)]);
         code.free = free;
@@ -145,15 +148,17 @@ export class ExpressionCompiler {
     return first;
   }
 
-  /** Evaluates a list to consecutive new registers. Returns whether the last expression adds all of its values. */
-  openList(values: readonly Expression[]): boolean {
+  /**
+   * Evaluates a list to consecutive new registers. Returns whether the last expression adds all of its values.
+   * @param moves receives a register and an operand for each value that the caller copies later
+   */
+  openList(values: readonly Expression[], moves: number[] | null = null): boolean {
     let isOpen = false;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
       isOpen = i === values.length - 1 && isOpenEnded(value);
       if (isOpen) this.open(value, -1);
-      else if (i + 1 < values.length && isOperand(value) && isOperand(values[i + 1]))
-        this.code.emit(Op.MovePair, this.code.reserve(2), this.operand(value), this.operand(values[++i]), 0);
+      else if (moves !== null && isOperand(value)) moves.push(this.code.reserve(), this.operand(value));
       else this.into(value, this.code.reserve());
     }
     return isOpen;
@@ -161,17 +166,14 @@ export class ExpressionCompiler {
 
   /** Compiles a call whose results go to the registers from `at` on. `at` must be the last reserved register. */
   call(expression: CallExpression, resultCount: number, at: number): void {
-    const { code } = this;
-    const argumentCount = this.prepareCall(expression, at);
-    code.emit(Op.Call, at, argumentCount, resultCount, expression.line, [calledName(expression)]);
-    code.free = at + 1;
+    this.emitCall(Op.Call, expression, resultCount, at);
+    this.code.free = at + 1;
   }
 
   tailCall(expression: CallExpression): void {
     const { code } = this;
     const at = code.reserve();
-    const argumentCount = this.prepareCall(expression, at);
-    code.emit(Op.TailCall, at, argumentCount, -1, expression.line, [calledName(expression)]);
+    this.emitCall(Op.TailCall, expression, -1, at);
     // Only a Lua function replaces this one. Other functions leave their results here, and they are returned.
     code.emit(Op.Return, at, -1, 0, expression.line);
   }
@@ -284,20 +286,24 @@ export class ExpressionCompiler {
     code.free = free;
   }
 
-  /** Puts the function and its arguments into registers from `at` on. Returns the number of arguments, or -1 if it is open. */
-  private prepareCall({ target, method, args, line }: CallExpression, at: number): number {
+  /** The call itself loads the operands that the evaluation of other arguments cannot change. */
+  private emitCall(op: Op, expression: CallExpression, resultCount: number, at: number): void {
     const { code } = this;
+    const { target, method, args, line } = expression;
+    const moves: number[] = [];
+    const chunkValue = method === null ? constantChunkValue(target) : -1;
     if (method === null) {
-      this.into(target, at);
+      if (isOperand(target)) moves.push(at, this.operand(target));
+      else if (chunkValue < 0) this.into(target, at);
     } else {
       const object = this.register(target, false);
       code.emit(Op.Self, at, object, code.constant(method), line, [null, nameOf(target)]);
       code.free = at + 1;
       code.reserve();
     }
-    const isOpen = this.openList(args);
-    if (isOpen) return -1;
-    return args.length + (method === null ? 0 : 1);
+    const argumentCount = this.openList(args, moves) ? -1 : args.length + (method === null ? 0 : 1);
+    const position = code.emit(op, at, argumentCount, resultCount, line, [calledName(expression)]);
+    code.addOperandList(position, chunkValue, moves);
   }
 
   private open(expression: Expression, count: number): void {
@@ -359,6 +365,13 @@ function isOperand(expression: Expression): boolean {
     expression.kind === 'constant' ||
     (expression.kind === 'local' && expression.variable.storage === 'register')
   );
+}
+
+/** The index of a value of the chunk that never changes; -1 for any other expression. */
+function constantChunkValue(expression: Expression): number {
+  if (expression.kind !== 'local' && expression.kind !== 'upvalue') return -1;
+  const { storage, isAssigned, position } = expression.variable;
+  return storage === 'chunk' && !isAssigned ? position : -1;
 }
 
 function isOpenEnded(expression: Expression): boolean {

@@ -30,8 +30,6 @@ import { numberToString } from './numbers.js';
 export const enum Op {
   /** R[a] = R|K[b] */
   Move,
-  /** R[a] = R|K[b]; R[a+1] = R|K[c] */
-  MovePair,
   /** R[a..a+b-1] = nil */
   LoadNil,
   /** R[a] = new cell with the value R[a] */
@@ -50,7 +48,7 @@ export const enum Op {
   GetChunkValue,
   /** value a of the chunk = R|K[b] */
   SetChunkValue,
-  /** R[a] = global K[b] */
+  /** R[a] = global K[b]; c = 1: the next instruction reads a constant key of it, and may be executed along */
   GetGlobal,
   /** global K[a] = R|K[b] */
   SetGlobal,
@@ -108,6 +106,18 @@ export const enum Op {
   ForNext,
 }
 
+/** The fifth number of a call is the position of its operand list, which lies after the last instruction. */
+const enum CallList {
+  /** {@link Machine.callSite}; 0 before the first call. */
+  Site,
+  /** The index of the function among the values of the chunk, or -1. */
+  ChunkValue,
+  /** The length of the rest. */
+  Length,
+  /** Pairs of a register and the operand R|K that it gets before the call. */
+  Moves,
+}
+
 export const INSTRUCTION_SIZE = 5;
 
 const CLOSURE_BYTES = 64;
@@ -135,10 +145,6 @@ export function execute(machine: Machine, thread: Coroutine): void {
       switch (op) {
         case Op.Move:
           stack[base + a] = b >= 0 ? stack[base + b] : constants[~b];
-          break;
-        case Op.MovePair:
-          stack[base + a] = b >= 0 ? stack[base + b] : constants[~b];
-          stack[base + a + 1] = c >= 0 ? stack[base + c] : constants[~c];
           break;
         case Op.LoadNil:
           for (let i = 0; i < b; i++) stack[base + a + i] = undefined;
@@ -171,6 +177,13 @@ export function execute(machine: Machine, thread: Coroutine): void {
         case Op.GetGlobal: {
           const key = constants[~b] as string;
           const value = machine.globals.getWithHint(key, code, pc - 1);
+          if (c === 1 && value instanceof LuaTable && value.metatable === null) {
+            const field = constants[~code[pc + 3]];
+            stack[base + code[pc + 1]] =
+              typeof field === 'string' ? value.getWithHint(field, code, pc + 4) : value.get(field);
+            pc += INSTRUCTION_SIZE;
+            break;
+          }
           if (value !== undefined) {
             stack[base + a] = value;
             break;
@@ -193,7 +206,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           const object = b >= 0 ? stack[base + b] : constants[~b];
           const key = c >= 0 ? stack[base + c] : constants[~c];
           if (object instanceof LuaTable) {
-            const value = typeof key === 'string' ? object.getWithHint(key, code, pc - 1) : object.get(key);
+            const value = object.get(key);
             if (value !== undefined || object.metatable === null) {
               stack[base + a] = value;
               break;
@@ -333,14 +346,10 @@ export function execute(machine: Machine, thread: Coroutine): void {
           }
           pc = c;
           break;
-        case Op.JumpIfTrue: {
-          const value = a >= 0 ? stack[base + a] : constants[~a];
-          if (value !== undefined && value !== false) pc = c;
-          break;
-        }
+        case Op.JumpIfTrue:
         case Op.JumpIfFalse: {
           const value = a >= 0 ? stack[base + a] : constants[~a];
-          if (value === undefined || value === false) {
+          if ((value === undefined || value === false) === (op === Op.JumpIfFalse)) {
             // A jump back is the end of `repeat ... until`.
             if (c < pc && machine.spend()) {
               frame.pc = c;
@@ -355,8 +364,9 @@ export function execute(machine: Machine, thread: Coroutine): void {
           const left = a >= 0 ? stack[base + a] : constants[~a];
           const right = b >= 0 ? stack[base + b] : constants[~b];
           const wanted = op === Op.JumpIfEqual;
-          if (left === right || typeof left !== 'object' || typeof right !== 'object') {
-            if ((left === right) === wanted) pc = c;
+          const isSame = left === right;
+          if (isSame || typeof left !== 'object' || typeof right !== 'object') {
+            if (isSame === wanted) pc = c;
           } else {
             equalsSlowly(machine, left, right, c, wanted);
             if (machine.hasSwitchedFrom(frame)) return;
@@ -399,6 +409,14 @@ export function execute(machine: Machine, thread: Coroutine): void {
         case Op.TailCall: {
           const at = base + a;
           const argumentCount = b >= 0 ? b : frame.top - at - 1;
+          const list = code[pc - 1];
+          const chunkValue = code[list + CallList.ChunkValue];
+          if (chunkValue >= 0) stack[at] = frame.chunkValues[chunkValue];
+          const listEnd = list + CallList.Moves + code[list + CallList.Length];
+          for (let i = list + CallList.Moves; i < listEnd; i += 2) {
+            const operand = code[i + 1];
+            stack[base + code[i]] = operand >= 0 ? stack[base + operand] : constants[~operand];
+          }
           const target = stack[at];
           // `instanceof` walks the whole chain of prototypes when it fails.
           const type = target?.constructor;
@@ -423,6 +441,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           }
           // In a tail call the frame stays until the results arrive, because errors show its position. A Return follows.
           if (type === InPlaceFunction) {
+            machine.callSite = code[list + CallList.Site] ||= machine.newCallSite();
             stack[at] = (target as InPlaceFunction).run(stack, at + 1, argumentCount, machine);
             for (let i = 1; i < c; i++) stack[at + i] = undefined;
             if (c < 0) frame.top = at + 1;

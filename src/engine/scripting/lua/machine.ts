@@ -27,6 +27,7 @@ import { LuaTable } from './table.js';
 import { isTruthy, typeName, type LuaValue } from './value.js';
 
 const OUT_OF_MEMORY = 'not enough memory';
+const MOST_CALL_SITES = 0x3fff_ffff;
 const LOOP_VALUE_NAMES = ['initial value', 'limit', 'step'];
 
 export class Machine {
@@ -37,6 +38,8 @@ export class Machine {
   nextFunction: LuaFunction | null = null;
   /** The function that `ipairs` returns. Loops with it skip the function call, too. */
   ipairsStep: LuaFunction | null = null;
+  /** Identifies the instruction that has last called an `InPlaceFunction`, as a key for caches. Two may share a number. */
+  callSite = 0;
   /** The running coroutine. */
   current: Coroutine;
   /** The results of the script. Valid after {@link run} has returned true. */
@@ -46,6 +49,7 @@ export class Machine {
 
   private readonly main: Coroutine;
   private finished = true;
+  private lastCallSite = 0;
   /** The work that is left in this slice. A call or a step of a loop takes one unit. */
   private budget = 0;
   /** The input of the callback in the top frame: the results of its last call, or an error to be thrown in it. */
@@ -99,6 +103,11 @@ export class Machine {
   /** Ends the script in its next slice with an error that it cannot catch. */
   kill(error: LuaValue): void {
     this.killError = new LuaError(error, this.position(), true);
+  }
+
+  /** Call sites are numbered at their first use, so that those in use have consecutive numbers. */
+  newCallSite(): number {
+    return (this.lastCallSite = (this.lastCallSite % MOST_CALL_SITES) + 1);
   }
 
   /** Counts one unit of work. Returns whether the slice is over. */

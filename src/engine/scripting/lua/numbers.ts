@@ -1,4 +1,9 @@
 /** Converts numbers to text and back as C's `%.14g` and `strtod` do, because Lua 5.1 uses these. */
+import { allocateBytes, byteAt } from '../../../base/resp/byte-ranges.js';
+import { LONGEST_FORMATTED_DOUBLE, writeDouble } from '../../../base/resp/number-bytes.js';
+import { sliceBytes } from '../../../base/resp/short-bytes.js';
+
+const formatted = allocateBytes(LONGEST_FORMATTED_DOUBLE);
 
 /** `%.{precision}g` of C, also for infinity and NaN. */
 export function formatGeneral(value: number, precision: number): string {
@@ -60,8 +65,16 @@ function isNegativeNaN(value: number): boolean {
 
 /** The text of a number in Lua (`%.14g`). */
 export function numberToString(value: number): string {
-  if (Number.isInteger(value) && Math.abs(value) < 1e14 && !Object.is(value, -0)) return String(value);
+  // `String` calls into C++ for each new number, and its cache keeps the result alive.
+  if (isShortDecimal(value)) return sliceBytes(formatted, 0, writeDouble(formatted, 0, value));
   return formatGeneral(value, 14);
+}
+
+/** Whether `%.14g` is the shortest text of a number, with at most six decimals and without an exponent. */
+export function isShortDecimal(value: number): boolean {
+  const magnitude = Math.abs(value);
+  if (Number.isInteger(value)) return magnitude < 1e14;
+  return magnitude >= 1e-4 && magnitude < 1e8 && Math.round(magnitude * 1e6) / 1e6 === magnitude;
 }
 
 const NUMERAL =
@@ -72,26 +85,15 @@ const SPECIAL_WORD = /^[ \t-\r]*[-+]?(?:inf|nan)/i;
 /** A double holds every integer of this many digits exactly. */
 const EXACT_DIGITS = 15;
 
-/** The value of a range of 1 to 15 decimal digits; -1 for any other range. Most numbers in scripts have this form. */
-export function digitsValue(text: string, start: number, end: number): number {
-  if (end === start || end - start > EXACT_DIGITS) return -1;
-  let value = 0;
-  for (let at = start; at < end; at++) {
-    const digit = text.charCodeAt(at) - 48;
-    if (digit < 0 || digit > 9) return -1;
-    value = value * 10 + digit;
-  }
-  return value;
-}
-
-/** As {@link digitsValue}, with a point after any digit. The quotient of two exact numbers is correctly rounded. */
+/** The value of a few digits, with or without a point; -1 for any other text. The quotient of two exact numbers is correctly rounded. */
 function shortDecimalValue(text: string): number {
-  if (text.length === 0 || text.length > EXACT_DIGITS) return -1;
+  const { length } = text;
+  if (length === 0 || length > EXACT_DIGITS) return -1;
   let value = 0;
   /** It stays 0 up to the point. */
   let divisor = 0;
-  for (let at = 0; at < text.length; at++) {
-    const digit = text.charCodeAt(at) - 48;
+  for (let at = 0; at < length; at++) {
+    const digit = byteAt(text, at) - 48;
     if (digit >= 0 && digit <= 9) {
       value = value * 10 + digit;
       divisor *= 10;

@@ -219,6 +219,7 @@ class Parser {
       const key: Expression = { kind: 'constant', value: this.name() };
       target = { kind: 'index', object: target, key, line };
     }
+    this.scope.noteAssignment(target);
     const body = this.functionBody(isMethod, line);
     return { kind: 'assign', targets: [target], values: [{ kind: 'function', body, line }], line };
   }
@@ -246,6 +247,7 @@ class Parser {
     for (;;) {
       if (!isAssignable(target)) this.lexer.fail('syntax error');
       targets.push(target);
+      this.scope.noteAssignment(target);
       if (!this.accept(',')) break;
       target = this.suffixedExpression();
     }

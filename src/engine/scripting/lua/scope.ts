@@ -31,7 +31,15 @@ export class FunctionScope {
   /** Creates a variable that is not in scope before {@link activate}: in `local x = x` the second `x` is the outer one. */
   variable(name: string): LocalVariable {
     const isOutermost = this.parent === null && this.blockStarts.length === 1;
-    return { name, isOutermost, isCaptured: false, usesBesidesCalls: 0, storage: 'register', position: -1 };
+    return {
+      name,
+      isOutermost,
+      isCaptured: false,
+      isAssigned: false,
+      usesBesidesCalls: 0,
+      storage: 'register',
+      position: -1,
+    };
   }
 
   activate(variables: readonly LocalVariable[]): void {
@@ -50,6 +58,10 @@ export class FunctionScope {
   /** Takes back the use that {@link resolve} has counted, because the expression is only called. */
   noteCall(target: Expression): void {
     if (target.kind === 'local' || target.kind === 'upvalue') target.variable.usesBesidesCalls--;
+  }
+
+  noteAssignment(target: Expression): void {
+    if (target.kind === 'local' || target.kind === 'upvalue') target.variable.isAssigned = true;
   }
 
   private findLocal(name: string): LocalVariable | null {

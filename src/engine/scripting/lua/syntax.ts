@@ -6,6 +6,8 @@ export interface LocalVariable {
   readonly isOutermost: boolean;
   /** Whether an inner function uses the variable. Known after its scope has been parsed. */
   isCaptured: boolean;
+  /** Whether the variable gets another value after its declaration. Known after its scope has been parsed. */
+  isAssigned: boolean;
   /** The assignments to the variable and its readings, except those that only call it. */
   usesBesidesCalls: number;
   /** Set by the compiler: the value is in a register, in the cell that a register holds, or among the chunk's values. */

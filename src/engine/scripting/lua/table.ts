@@ -4,7 +4,7 @@
  */
 import { safeKeyOf } from '../../../base/resp/bytes-map.js';
 import type { Heap } from './heap.js';
-import type { LuaValue } from './value.js';
+import { noValues, type LuaValue } from './value.js';
 
 /** An empty table, with its place in the lists of a measurement. */
 const TABLE_BYTES = 180;
@@ -18,8 +18,8 @@ const MOST_ELEMENTS = 2 ** 26;
 const COMPACT_MINIMUM = 16;
 /** Up to this number of keys are searched one by one, which costs less than making a Map. */
 const MOST_UNINDEXED_KEYS = 16;
-/** The keys and values of all tables that have none. It is never changed. */
-const NOTHING: LuaValue[] = [];
+/** The entries of all tables without a hash. It is never changed. */
+const NOTHING = noValues();
 
 export class LuaTable {
   readonly typeName = 'table';
@@ -30,8 +30,9 @@ export class LuaTable {
   isReadOnly = false;
 
   private slots: Map<LuaValue, number> | null = null;
-  private keys = NOTHING;
-  private values = NOTHING;
+  /** The key and the value of each slot, and then spare places. */
+  private entries = NOTHING;
+  private slotCount = 0;
   private emptySlots = 0;
 
   /** @param array the elements 1..n, none of them nil. The table keeps the array. */
@@ -48,28 +49,28 @@ export class LuaTable {
       const element = this.array[key - 1];
       if (element !== undefined) return element;
     }
-    const slot = this.slotOf(key);
-    return slot === undefined ? undefined : this.values[slot];
+    return this.valueIn(this.slotOf(key));
   }
 
-  /** Like {@link getString}. It tries the slot `hints[index]` first, and stores there the slot that it has found. */
+  /**
+   * Like {@link getString}, for an interned name in a table whose keys are interned, so that V8 compares only addresses. It
+   * tries the slot `hints[index]` first, and stores there the slot that it has found.
+   */
   getWithHint(key: string, hints: Int32Array, index: number): LuaValue {
     const hint = hints[index];
-    if (hint < this.keys.length && this.keys[hint] === key) return this.values[hint];
-    const slot = this.slotOf(key);
-    if (slot === undefined) return undefined;
-    hints[index] = slot;
-    return this.values[slot];
+    if (hint < this.slotCount && this.entries[2 * hint] === key) return this.entries[2 * hint + 1];
+    const slot = this.slotOfString(key);
+    hints[index] = Math.max(0, slot);
+    return this.valueIn(slot);
   }
 
   /** Whether all entries are in {@link array}. */
   get isList(): boolean {
-    return this.keys.length === this.emptySlots;
+    return this.slotCount === this.emptySlots;
   }
 
   getString(key: string): LuaValue {
-    const slot = this.slotOf(key);
-    return slot === undefined ? undefined : this.values[slot];
+    return this.valueIn(this.slotOfString(key));
   }
 
   /** Sets an element and ignores metatables and {@link isReadOnly}. `key` must not be nil or NaN. */
@@ -99,11 +100,11 @@ export class LuaTable {
     const { array } = this;
     this.accountElements(1);
     array.push(value);
-    if (this.keys.length === 0) return;
+    if (this.slotCount === 0) return;
     this.setHashed(array.length, undefined);
     // Elements in the hash that now follow the array move into it.
-    for (let next = this.slotOf(array.length + 1); next !== undefined; next = this.slotOf(array.length + 1)) {
-      const moved = this.values[next];
+    for (;;) {
+      const moved = this.valueIn(this.slotOf(array.length + 1));
       if (moved === undefined) break;
       this.setHashed(array.length + 1, undefined);
       array.push(moved);
@@ -134,7 +135,7 @@ export class LuaTable {
 
   /** The number of entries that are not nil. */
   get entryCount(): number {
-    let count = this.keys.length - this.emptySlots;
+    let count = this.slotCount - this.emptySlots;
     for (const element of this.array) if (element !== undefined) count++;
     return count;
   }
@@ -147,28 +148,28 @@ export class LuaTable {
     if (key === undefined) return 0;
     if (typeof key === 'number' && Number.isInteger(key) && key >= 1 && key <= this.array.length) return key;
     const slot = this.slotOf(key);
-    if (slot !== undefined) return this.array.length + slot + 1;
+    if (slot >= 0) return this.array.length + slot + 1;
     // The array may have become shorter during the traversal.
     return typeof key === 'number' && key > this.array.length ? this.array.length : -1;
   }
 
   /** The first position from `position` on with an entry, or -1 at the end. */
   nextOccupied(position: number): number {
-    const { array, values } = this;
+    const { array, entries, slotCount } = this;
     let at = position;
     for (; at < array.length; at++) if (array[at] !== undefined) return at;
-    for (let slot = at - array.length; slot < values.length; slot++) {
-      if (values[slot] !== undefined) return array.length + slot;
+    for (let slot = at - array.length; slot < slotCount; slot++) {
+      if (entries[2 * slot + 1] !== undefined) return array.length + slot;
     }
     return -1;
   }
 
   keyAt(position: number): LuaValue {
-    return position < this.array.length ? position + 1 : this.keys[position - this.array.length];
+    return position < this.array.length ? position + 1 : this.entries[2 * (position - this.array.length)];
   }
 
   valueAt(position: number): LuaValue {
-    return position < this.array.length ? this.array[position] : this.values[position - this.array.length];
+    return position < this.array.length ? this.array[position] : this.valueIn(position - this.array.length);
   }
 
   /** Visits every entry in the order of `next`. */
@@ -180,13 +181,13 @@ export class LuaTable {
 
   /** The estimated memory of the table without its keys and values. */
   get ownBytes(): number {
-    const { array, keys } = this;
-    const grownArrays = (array.length > 0 ? 1 : 0) + (keys.length > 1 ? 2 : 0);
+    const { array, slotCount } = this;
+    const grownArrays = (array.length > 0 ? 1 : 0) + (slotCount > 1 ? 2 : 0);
     return (
       TABLE_BYTES +
       grownArrays * SPARE_BYTES +
       array.length * ARRAY_ELEMENT_BYTES +
-      keys.length * HASH_ENTRY_BYTES
+      slotCount * HASH_ENTRY_BYTES
     );
   }
 
@@ -195,47 +196,67 @@ export class LuaTable {
     this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES + (this.array.length === 0 ? SPARE_BYTES : 0);
   }
 
-  private slotOf(key: LuaValue): number | undefined {
-    const { slots, keys } = this;
-    if (slots !== null) return slots.get(slotKeyOf(key));
-    for (let slot = 0; slot < keys.length; slot++) {
-      const other = keys[slot];
+  private valueIn(slot: number): LuaValue {
+    return slot < 0 ? undefined : this.entries[2 * slot + 1];
+  }
+
+  /** -1 for a key without a slot. */
+  private slotOf(key: LuaValue): number {
+    if (typeof key === 'string') return this.slotOfString(key);
+    const { slots, entries, slotCount } = this;
+    if (slots !== null) return slots.get(key) ?? -1;
+    for (let slot = 0; slot < slotCount; slot++) if (entries[2 * slot] === key) return slot;
+    return -1;
+  }
+
+  private slotOfString(key: string): number {
+    const { slots, entries, slotCount } = this;
+    if (slots !== null) return slots.get(safeKeyOf(key)) ?? -1;
+    const { length } = key;
+    for (let slot = 0; slot < slotCount; slot++) {
+      const other = entries[2 * slot];
       // A comparison of two strings is a call in V8, even if their lengths differ.
-      if (typeof key === 'string' && (typeof other !== 'string' || other.length !== key.length)) continue;
-      if (other === key) return slot;
+      if (typeof other === 'string' && other.length === length && other === key) return slot;
     }
-    return undefined;
+    return -1;
   }
 
   private setHashed(key: LuaValue, value: LuaValue): void {
     const slot = this.slotOf(key);
-    if (slot !== undefined) {
-      if (value === undefined && this.values[slot] !== undefined) this.emptySlots++;
-      else if (value !== undefined && this.values[slot] === undefined) this.emptySlots--;
-      this.values[slot] = value;
+    if (slot >= 0) {
+      const wasEmpty = this.entries[2 * slot + 1] === undefined;
+      this.emptySlots += (value === undefined ? 1 : 0) - (wasEmpty ? 1 : 0);
+      this.entries[2 * slot + 1] = value;
+    } else if (value !== undefined) this.addSlot(key, value);
+  }
+
+  private addSlot(key: LuaValue, value: LuaValue): void {
+    this.heap.allocatedBytes += HASH_ENTRY_BYTES + (this.slotCount === 1 ? 2 * SPARE_BYTES : 0);
+    if (this.entries === NOTHING) {
+      this.entries = [key, value, undefined, undefined, undefined, undefined, undefined, undefined];
+      this.slotCount = 1;
       return;
     }
-    if (value === undefined) return;
-    this.heap.allocatedBytes += HASH_ENTRY_BYTES + (this.keys.length === 1 ? 2 * SPARE_BYTES : 0);
-    if (this.keys === NOTHING) {
-      this.keys = [key];
-      this.values = [value];
-      return;
+    if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.slotCount / 2) this.compact();
+    const { entries, slotCount: slot } = this;
+    this.slots?.set(slotKeyOf(key), slot);
+    if (2 * slot === entries.length) entries.push(key, value);
+    else {
+      entries[2 * slot] = key;
+      entries[2 * slot + 1] = value;
     }
-    if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.keys.length / 2) this.compact();
-    this.slots?.set(slotKeyOf(key), this.keys.length);
-    this.keys.push(key);
-    this.values.push(value);
-    if (this.slots === null && this.keys.length > MOST_UNINDEXED_KEYS) {
-      this.slots = new Map();
-      for (let each = 0; each < this.keys.length; each++) this.slots.set(slotKeyOf(this.keys[each]), each);
-    }
+    if (++this.slotCount > MOST_UNINDEXED_KEYS && this.slots === null) this.indexSlots();
+  }
+
+  private indexSlots(): void {
+    this.slots = new Map();
+    for (let slot = 0; slot < this.slotCount; slot++) this.slots.set(slotKeyOf(this.entries[2 * slot]), slot);
   }
 
   private compact(): void {
-    const { keys, values } = this;
-    this.keys = keys.filter((_, slot) => values[slot] !== undefined);
-    this.values = values.filter((value) => value !== undefined);
+    const { entries } = this;
+    this.entries = entries.filter((_, at) => entries[at | 1] !== undefined);
+    this.slotCount -= this.emptySlots;
     this.emptySlots = 0;
     this.slots = null;
   }

@@ -21,21 +21,19 @@ export type LuaTypeName =
   'nil' | 'boolean' | 'number' | 'string' | 'table' | 'function' | 'thread' | 'userdata';
 
 export function typeName(value: LuaValue): LuaTypeName {
-  switch (typeof value) {
-    case 'undefined':
-      return 'nil';
-    case 'boolean':
-      return 'boolean';
-    case 'number':
-      return 'number';
-    case 'string':
-      return 'string';
-    default:
-      return value.typeName;
-  }
+  // A switch over `typeof` is a call in V8, and a comparison is not.
+  if (typeof value === 'string') return 'string';
+  if (typeof value === 'number') return 'number';
+  if (typeof value === 'boolean') return 'boolean';
+  return value === undefined ? 'nil' : value.typeName;
 }
 
 /** All values except nil and false are true. */
 export function isTruthy(value: LuaValue): boolean {
   return value !== undefined && value !== false;
+}
+
+/** V8 treats `[]` as an array of integers at first, and recompiles code that later meets another kind of array. */
+export function noValues(): LuaValue[] {
+  return [undefined].slice(1);
 }

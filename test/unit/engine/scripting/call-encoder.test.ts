@@ -12,9 +12,15 @@ const newEncoder = (): CallEncoder =>
       request.is(0, 'unknown') ? undefined : ({ name: request.text(0) } as Command),
   });
 
-function check(encoder: CallEncoder, values: (string | number)[]): void {
+function check(encoder: CallEncoder, values: (string | number)[], site = 0): void {
   const stack = [true, ...values, true];
-  const { request, named } = encoder.encode(stack, 1, values.length, mostCallBytes(stack, 1, values.length));
+  const { request, named } = encoder.encode(
+    stack,
+    1,
+    values.length,
+    mostCallBytes(stack, 1, values.length),
+    site,
+  );
   const words = values.map((value) => argumentBytes(value)!);
   expect(request.buffer.latin1Slice(request.start, request.end)).toBe(encodeCommand(words).latin1Slice());
   expect(request.texts()).toEqual(words);
@@ -39,14 +45,25 @@ test('each of a sequence of calls is canonical RESP', () => {
     fc.array(fc.oneof(word, fc.constantFrom(...texts)), { maxLength: 4 }),
   );
   const encoder = newEncoder();
-  for (const [name, args] of fc.sample(call, { seed: 1, numRuns: 5000 })) check(encoder, [name, ...args]);
+  const byCount = newEncoder();
+  for (const [name, args] of fc.sample(call, { seed: 1, numRuns: 5000 })) {
+    check(encoder, [name, ...args]);
+    check(byCount, [name, ...args], args.length);
+  }
 });
 
-test('calls stay right after a huge one, and with more kinds than are remembered', () => {
+test('calls stay right after a huge one, and with more call sites than are remembered', () => {
   const encoder = newEncoder();
   for (let round = 0; round < 3; round++) {
     check(encoder, ['name0', 'x'.repeat(2_000_000)]);
     encoder.clear();
-    for (let kind = 0; kind < 600; kind++) check(encoder, [`name${kind}`, round]);
+    for (let site = 0; site < 600; site++) check(encoder, [`name${site}`, round], site);
   }
+});
+
+test.each([0, 1, 29, 30, 32, 33])('argument %i changes after many equal calls, and changes back', (index) => {
+  const encoder = newEncoder();
+  const usual = Array.from({ length: 34 }, () => 'a');
+  for (let call = 1; call < 300; call++)
+    check(encoder, call % 65 === 0 ? usual.with(index, 'b'.repeat(call % 3)) : usual);
 });

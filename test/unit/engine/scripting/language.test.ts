@@ -27,6 +27,17 @@ testPrograms('expressions', [
   ['return {(function() return 1, 2 end)(), (function() return 1, 2 end)()}', '{1=1 2=1 3=2}'],
 ]);
 
+testPrograms('the operands of a call', [
+  ['local f = type local function g() f = tostring return 1 end return f(g()), f(2)', 'number 2'],
+  [
+    'local f = type local function g() function f() return 0 end return 1 end return f(g()), f(2)',
+    'number 0',
+  ],
+  ['local x = 1 local function g() x = 5 return 2 end return math.min(x, g(), x)', '1'],
+  ['local f, x = select, 7 return f(1, x, nil, (f(2, 8, x)), 9, f(1, x, true))', '7 nil 7 9 7 true'],
+  ['shadow = setmetatable({}, {__index = function(_, k) return k end}) return shadow.a, shadow[1]', 'a 1'],
+]);
+
 testPrograms('variables that the functions of a chunk share', [
   ['local n = 1 local function add() n = n + 1 end add() n = n * 10 add() return n', '21'],
   [

@@ -89,3 +89,20 @@ describe.each([
     expect(evaluate(source)).toEqual(result);
   });
 });
+
+test.each([0, 48, 49, 1025, 16_381, 16_384, 70_000])(
+  'a value with strings of %i bytes survives cjson and cmsgpack',
+  (length) => {
+    const value = ['x'.repeat(length), 2 ** 40, { text: ''.padEnd(length, 'a"\n\u0001') }, -0.25, 65_536];
+    const text = JSON.stringify(value);
+    const source = 'return cjson.encode(cmsgpack.unpack(cmsgpack.pack(cjson.decode(ARGV[1]))))';
+    expect(client.call('eval', source, 0, text)).toBe(text);
+  },
+);
+
+test('cjson.decode refuses every prefix of a text that it has just read', () => {
+  const source = `cjson.decode(ARGV[1]) return (pcall(cjson.decode, ARGV[1]:sub(1, ARGV[2])))`;
+  for (const text of ['true', String.raw`"a\n\u0041"`, '{"a": [1.5, null]}'])
+    for (let length = 0; length < text.length; length++)
+      expect(client.call('eval', source, 0, text, length)).toBeNull();
+});

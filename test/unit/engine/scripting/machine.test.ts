@@ -50,6 +50,7 @@ describe('an endless script', () => {
   test.each([
     'while true do end',
     'repeat until false',
+    'local busy = true repeat until not busy',
     'local function f() return f() end return f()',
     'while true do pcall(function() error("x") end) end',
     'local t = setmetatable({}, {__index = function() while true do end end}) return t.x',

@@ -1,7 +1,14 @@
 /** `string.format`, with the directives of C's printf that Lua has. */
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
-import { exponential, exponentSuffix, fixed, formatGeneral } from '../numbers.js';
+import {
+  exponential,
+  exponentSuffix,
+  fixed,
+  formatGeneral,
+  isShortDecimal,
+  numberToString,
+} from '../numbers.js';
 import type { StringBuilder } from '../../../../base/resp/string-builder.js';
 import { builderFor, finishFor } from '../strings.js';
 import type { LuaValue } from '../value.js';
@@ -33,14 +40,28 @@ export function format(args: LuaValue[], machine: Machine): LuaValue[] {
       at = percent + 2;
       continue;
     }
+    const plain = plainText(template[percent + 1], args[++argument]);
+    if (plain !== null) {
+      result.add(plain);
+      at = percent + 2;
+      continue;
+    }
     const directive = parseDirective(template, percent + 1);
     at = DIRECTIVE.lastIndex + 1;
-    argument++;
     if (directive.conversion === 'q') addQuoted(result, checkString(args, argument));
     else result.add(formatOne(directive, args, argument));
   }
   result.add(template.slice(at));
   return [finishFor(machine, result)];
+}
+
+/** The result of `%s` for a string and of `%d` for a short integer, which most directives are; otherwise null. */
+function plainText(conversion: string, value: LuaValue): string | null {
+  if (typeof value === 'string') return conversion === 's' ? value : null;
+  // The addition turns -0 into 0.
+  return conversion === 'd' && typeof value === 'number' && Number.isInteger(value) && isShortDecimal(value)
+    ? numberToString(value + 0)
+    : null;
 }
 
 function parseDirective(template: string, from: number): Directive {
@@ -132,7 +153,8 @@ function floating(directive: Directive, value: number): string {
     const [mantissa, exponent] = exponential(magnitude, precision).split('e');
     text = `${mantissa}e${exponentSuffix(Number(exponent))}`;
   } else text = formatGeneral(magnitude, precision === 0 ? 1 : precision);
-  const isNegative = value < 0 || Object.is(value, -0) || formatGeneral(value, 1) === '-nan';
+  const isNegative =
+    value < 0 || Object.is(value, -0) || (Number.isNaN(value) && formatGeneral(value, 1) === '-nan');
   const sign = isNegative ? '-' : flags.includes('+') ? '+' : flags.includes(' ') ? ' ' : '';
   const shown = pad(directive, sign + text, Number.isFinite(value));
   return conversion === 'E' || conversion === 'G' ? upper(shown) : shown;

@@ -1,4 +1,5 @@
 /** Matches Lua patterns: `%a`, `[set]`, `*+-?`, captures, `%b()`, `%f[set]`, `%1`. */
+import { byteAt } from '../../../../base/resp/byte-ranges.js';
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
 import { isStackOverflow } from '../stack-overflow.js';
@@ -29,7 +30,7 @@ export class PatternMatch {
 
   /** Matches the pattern from `patternStart` on at a position of the subject. Returns the end of the match, or -1. */
   at(position: number, patternStart: number): number {
-    this.captures.length = 0;
+    if (this.captures.length > 0) this.captures = [];
     this.depth = 0;
     try {
       return this.match(position, patternStart);
@@ -59,8 +60,9 @@ export class PatternMatch {
 
   /** All captures, or the whole match for a pattern without captures. */
   allCaptures(start: number, end: number): LuaValue[] {
-    const count = Math.max(1, this.captures.length);
-    return Array.from({ length: count }, (_, i) => this.capture(i, start, end));
+    const values = [this.capture(0, start, end)];
+    for (let i = 1; i < this.captures.length; i++) values.push(this.capture(i, start, end));
+    return values;
   }
 
   private match(from: number, patternFrom: number): number {
@@ -205,12 +207,12 @@ export class PatternMatch {
   }
 
   private matchesSingle(s: number, p: number, end: number): boolean {
-    const code = this.subject.charCodeAt(s);
+    const code = byteAt(this.subject, s);
     switch (this.pattern[p]) {
       case '.':
         return true;
       case '%':
-        return matchesClass(code, this.pattern[p + 1]);
+        return matchesClass(code, this.pattern.charCodeAt(p + 1));
       case '[':
         return this.matchesSet(code, p, end - 1);
       default:
@@ -227,7 +229,7 @@ export class PatternMatch {
     for (; p < end; p++) {
       if (pattern[p] === '%') {
         p++;
-        if (matchesClass(code, pattern[p])) return !isNegated;
+        if (matchesClass(code, pattern.charCodeAt(p))) return !isNegated;
       } else if (pattern[p + 1] === '-' && p + 2 < end) {
         if (pattern.charCodeAt(p) <= code && code <= pattern.charCodeAt(p + 2)) return !isNegated;
         p += 2;
@@ -257,11 +259,12 @@ const CLASSES: Readonly<Record<string, ((c: number) => boolean) | undefined>> = 
   z: (c) => c === 0,
 };
 
-function matchesClass(code: number, letter: string): boolean {
-  const lower = letter >= 'A' && letter <= 'Z' ? letter.toLowerCase() : letter;
-  const test = CLASSES[lower];
-  if (test === undefined) return letter.charCodeAt(0) === code;
-  return test(code) === (lower === letter);
+const CLASSES_BY_CODE = Array.from({ length: 256 }, (_, code) => CLASSES[String.fromCharCode(code)]);
+
+/** An upper-case letter stands for the complement of its class. */
+function matchesClass(code: number, letter: number): boolean {
+  const test = CLASSES_BY_CODE[isUpper(letter) ? letter + 32 : letter];
+  return test === undefined ? letter === code : test(code) !== isUpper(letter);
 }
 
 const SPECIAL = /[\^$*+?.([%-]/;
