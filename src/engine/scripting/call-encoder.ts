@@ -14,7 +14,6 @@ import {
 import { Request } from '../../base/resp/request.js';
 import type { CommandTable } from '../server/dispatch/command-table.js';
 import type { Command } from '../server/dispatch/command.js';
-import { SHORTEST_VIEW } from './lua/strings.js';
 import { noValues, type LuaValue } from './lua/value.js';
 import { argumentBytes } from './result-writer.js';
 
@@ -93,9 +92,7 @@ export class EncodedCall {
       }
       const to = request.startOf(index);
       if (typeof word === 'number') writeInteger(buffer, to, word, length);
-      else if (length < SHORTEST_VIEW) writeLatin1(buffer, to, word);
-      // Keys are often concatenations, whose first reading calls into C++ anyway.
-      else buffer.latin1Write(word, to, length);
+      else writeLatin1(buffer, to, word);
     }
     request.setCommand(buffer, start, isInPlace ? request.end : at, count);
     this.changing = changing;

@@ -459,7 +459,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           const { results } = frame;
           frames.pop();
           if (results.kind !== 'registers') {
-            machine.deliver(results, stack.slice(from, from + count));
+            machine.deliver(results, count === 1 ? [stack[from]] : stack.slice(from, from + count));
             return;
           }
           const wanted = results.count;

@@ -7,7 +7,7 @@ import type { Machine } from './machine.js';
 /** The memory of a string without its characters. */
 export const STRING_BYTES = 16;
 /** V8 copies shorter strings. Longer ones may be views of another string, or trees of their pieces. */
-export const SHORTEST_VIEW = 13;
+const SHORTEST_VIEW = 13;
 /** A view of such a short string wastes little. */
 const LONGEST_VIEWED = 256;
 
