@@ -20,18 +20,15 @@ import {
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 import { offerHistory } from '../rewind/master-offer.js';
+import {
+  isRecord,
+  MESSAGE_RECORD_PREFIX,
+  MIGRATION_RECORD_PREFIX,
+  SESSION_RECORD_PREFIX,
+  SLOT_RECORD_PREFIX,
+} from '../stream-records.js';
 import { VERIFY_RECORD_PREFIX } from '../consistency/protocol.js';
 
-/** Begins a capability that is a record about a slot move. */
-export const SLOT_RECORD_PREFIX = 'slot-move ';
-/** Begins a capability that is a record about the sessions of proxies. */
-export const SESSION_RECORD_PREFIX = 'session ';
-/** Begins a capability that is a record about the messages which are kept for proxies. */
-export const MESSAGE_RECORD_PREFIX = 'message ';
-/** Begins the record that tells the place of those messages. Without a place it makes a replica drop them. */
-export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
-/** Begins a capability that changes the record of `vedette migrate`. */
-export const MIGRATION_RECORD_PREFIX = 'migration ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;
@@ -88,10 +85,6 @@ function doReplconf(replication: Replication, client: Client, request: Request):
   else takeOptions(replication, client, request);
 }
 
-function isRecord(request: Request, prefix: string): boolean {
-  return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, prefix);
-}
-
 function takeOptions(replication: Replication, client: Client, request: Request): void {
   const { reply } = client;
   const args = request.texts();
@@ -103,8 +96,9 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       return;
     }
     if (option === 'getack') {
-      // A member of a durable group acknowledges at the end of the turn anyway.
-      if (!replication.acknowledged.group.isEnabled) replication.role?.acknowledge();
+      // A member of a durable group acknowledges at the end of the turn.
+      if (replication.acknowledged.group.isEnabled) replication.turnEnd.noteAckRequest();
+      else replication.role?.acknowledge();
       return;
     }
     if (option === 'group-member') {

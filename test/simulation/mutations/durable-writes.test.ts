@@ -9,7 +9,10 @@ import { Voter } from '../../../src/failover/durable/voter.js';
 import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
+import { UnconfirmedKeys } from '../../../src/replication/group/unconfirmed-keys.js';
+import { HeldReplies } from '../../../src/engine/server/clients/held-replies.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
+import { Acknowledger } from '../../../src/replication/replica/acknowledger.js';
 import {
   cutOffScenario,
   durableScenario,
@@ -17,6 +20,7 @@ import {
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
   NEWCOMER_ELECTED,
+  powerLossDuringBatchesScenario,
   PROMISE_NEEDED,
   promotionWithinLeaseScenario,
   REPLACED_WITH_REPLIES,
@@ -65,6 +69,68 @@ testMutations([
     plan: (seed) => cutOffScenario(seed, 1),
     timings: 3,
     rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a replica counts before its fsync has ended',
+    apply: () => [
+      ...patch(Acknowledger, 'isUrgent', () => () => true),
+      ...patch(
+        ReplicaSession,
+        'confirmedOffset',
+        (original) =>
+          function (this: ReplicaSession, onDisk) {
+            const offset = original.call(this, onDisk);
+            return onDisk && offset > 0 ? this.ackOffset : offset;
+          },
+      ),
+    ],
+    plan: powerLossDuringBatchesScenario,
+    timings: 15,
+    rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a replica that has got batches counts without an acknowledgement',
+    apply: () => {
+      const batched = new WeakSet<ReplicaSession>();
+      return patch(
+        ReplicaSession,
+        'confirmedOffset',
+        (original) =>
+          function (this: ReplicaSession, onDisk) {
+            if (this.isSpare && this.pendingBytes > 0) batched.add(this);
+            return batched.has(this) ? Infinity : original.call(this, onDisk);
+          },
+      );
+    },
+    plan: powerLossDuringBatchesScenario,
+    timings: 15,
+    rules: RULES,
+  },
+  {
+    name: 'with appendfsync always a read does not wait for the writes of its key',
+    apply: () => patch(UnconfirmedKeys, 'onPropagated', () => () => undefined),
+    plan: powerLossDuringBatchesScenario,
+    timings: 15,
+    rules: ['linearizable'],
+  },
+  {
+    name: 'with appendfsync always a read of confirmed data needs no lease',
+    apply: () =>
+      patch(
+        HeldReplies,
+        'mustHold',
+        (original) =>
+          function (this: HeldReplies, client) {
+            client.needsLease = false;
+            return original.call(this, client);
+          },
+      ),
+    plan: (seed) => {
+      const plan = promotionWithinLeaseScenario(seed);
+      return { ...plan, topology: { ...plan.topology, persistence: 'aof-always' } } as typeof plan;
+    },
+    timings: 10,
+    rules: ['linearizable'],
   },
   {
     name: 'a master counts its own copy of a write for members that do not know it',
