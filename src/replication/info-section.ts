@@ -17,24 +17,33 @@ export function replicationSection(server: Server, replication: Replication): In
     isDefault: true,
     inAll: true,
     write: (info) => {
-      const { role } = replication;
-      const { replicaof } = server.config.values;
-      const isMaster = role === null && replicaof === null;
-      info.field('role', isMaster ? 'master' : 'slave');
-      if (role !== null) writeReplicaFields(info, server, role, replication);
-      else if (replicaof !== null) writeStartingReplicaFields(info, server, replicaof);
-      // Sentinels replace a master that its replicas refuse.
-      if (role !== null && replication.guard.isOn) {
-        info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
-      }
-      writeReplicas(info, server, replication);
-      info.field('master_failover_state', replication.failover.stateName);
-      writeHistory(info, server, replication);
-      const zone = server.config.values['availability-zone'];
-      if (zone !== '') info.field('availability_zone', zone);
-      writeGroupFields(info, replication.group, isMaster);
+      writeReplicationFields(info, server, replication);
+      writeGroupFields(info, replication.group, isShownAsMaster(server, replication));
     },
   };
+}
+
+/** A replica that is still loading has no role yet. */
+export function isShownAsMaster(server: Server, { role }: Replication): boolean {
+  return role === null && server.config.values.replicaof === null;
+}
+
+/** All fields but those of a durable group. */
+export function writeReplicationFields(info: InfoWriter, server: Server, replication: Replication): void {
+  const { role } = replication;
+  const { replicaof } = server.config.values;
+  info.field('role', isShownAsMaster(server, replication) ? 'master' : 'slave');
+  if (role !== null) writeReplicaFields(info, server, role, replication);
+  else if (replicaof !== null) writeStartingReplicaFields(info, server, replicaof);
+  // Sentinels replace a master that its replicas refuse.
+  if (role !== null && replication.guard.isOn) {
+    info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
+  }
+  writeReplicas(info, server, replication);
+  info.field('master_failover_state', replication.failover.stateName);
+  writeHistory(info, server, replication);
+  const zone = server.config.values['availability-zone'];
+  if (zone !== '') info.field('availability_zone', zone);
 }
 
 function writeReplicaFields(

@@ -6,6 +6,7 @@
 import { formatAddress } from '../../client/address.js';
 import { formatRecord } from '../../failover/durable/group-record.js';
 import { writeGroupFields } from '../../replication/group/group-section.js';
+import { isShownAsMaster, writeReplicationFields } from '../../replication/info-section.js';
 import type { Replication } from '../../replication/replication.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { InfoWriter } from '../../engine/server/info.js';
@@ -57,13 +58,17 @@ export class MemberView {
     this.isComparing = true;
     this.server.platform.timers.endOfTurn(() => {
       this.isComparing = false;
-      if (this.serverState !== this.told?.server || this.groupState !== this.told.group)
+      if (
+        this.serverState !== this.told?.server ||
+        groupStateOf(this.groupFields, this.recordText) !== this.told.group
+      )
         this.channel.notify('view');
     });
   }
 
   answer(client: Client): void {
-    const { told, serverState, groupState } = this;
+    const { told, serverState, groupFields, recordText } = this;
+    const groupState = groupStateOf(groupFields, recordText);
     const hasChanged = told?.client !== client || told.server !== serverState || told.group !== groupState;
     this.channel.noteRead('view');
     this.told = { client, server: serverState, group: groupState };
@@ -74,14 +79,15 @@ export class MemberView {
     const { reply } = client;
     reply.arrayHeader(4);
     reply.integer(this.revision);
-    reply.bulk(this.fields);
-    reply.bulk(this.recordText);
+    reply.bulk(groupFields + this.serverFields);
+    reply.bulk(recordText);
     reply.bulk(hasChanged ? this.slowLog.takeNews(told?.client !== client) : '');
   }
 
-  private get fields(): string {
+  private get serverFields(): string {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
+    writeReplicationFields(info, this.server, this.replication);
     info.field('run_id', this.server.runId);
     for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
@@ -95,7 +101,7 @@ export class MemberView {
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
-    return this.server.info.render(['replication']) + info.toString();
+    return info.toString();
   }
 
   /** For the port for Sentinel clients; INFO does not have these. */
@@ -133,10 +139,10 @@ export class MemberView {
     return record === null ? '' : formatRecord(record);
   }
 
-  private get groupState(): string {
+  private get groupFields(): string {
     const info = new InfoWriter();
-    writeGroupFields(info, this.replication.group, this.server.role === 'master');
-    return info.toString().replace(OFFSET, '') + this.recordText;
+    writeGroupFields(info, this.replication.group, isShownAsMaster(this.server, this.replication));
+    return info.toString();
   }
 
   /** The facts that can change without a step of the group. They are few, because the periodic work compares them. */
@@ -163,4 +169,8 @@ export class MemberView {
       this.server.runQueue.overload?.command,
     ].join();
   }
+}
+
+function groupStateOf(groupFields: string, recordText: string): string {
+  return groupFields.replace(OFFSET, '') + recordText;
 }
