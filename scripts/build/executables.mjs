@@ -2,14 +2,12 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { bundle, writeCommonJs } from './bundle.mjs';
 import { dist, write } from './dist.mjs';
-import { unwrapEagerModules } from './eager-modules.mjs';
 
 /** The bundles by their paths in dist/, with their entry modules. */
 const CLI = 'bundles/cli.cjs';
-const TOOL = 'bundles/tool.cjs';
 const EXECUTABLES = {
   'bundles/server.cjs': 'instance/launch/main.js',
-  [TOOL]: 'apps/vedette/main.js',
+  'bundles/tool.cjs': 'apps/vedette/main.js',
   'bundles/check.cjs': 'operations/check/main.js',
   [CLI]: 'apps/vedette-cli/main.js',
 };
@@ -46,10 +44,7 @@ async function writeBundle(entry, path) {
     },
     { format: 'cjs', paths: (module) => (asideOf(module) ? `./${basename(asideOf(module).path)}` : module) },
   );
-  writeCommonJs(
-    path,
-    path === CLI ? loadingWhenUsed(code) : path === TOOL ? await unwrapEagerModules(code) : code,
-  );
+  writeCommonJs(path, path === CLI ? loadingWhenUsed(code) : code);
 }
 
 /**

@@ -11,22 +11,18 @@
 import { writeSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
-import { readDirectly, type DirectReader, type ReadingHandle } from './direct-reads.js';
 import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-to-the-end-socket.js';
 import type { SocketLookUp } from './socket-look-up.js';
 import { socketName } from './socket-path.js';
 import { turnEnds } from './turn-ends.js';
 
-/** The exports of `node:fs` are a dictionary, which a bundle would search at each call. */
-const writeNow = writeSync;
-
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 export const HAS_SYSTEM_DESCRIPTORS =
   process.versions.bun === undefined && process.versions.deno === undefined;
 
 /** The libuv handle below a socket; net.Socket takes one as an option and keeps it in `_handle`. */
-export interface StreamHandle extends ReadingHandle {
+export interface StreamHandle {
   readonly fd?: number;
   /** Sets the buffer of `onread`. */
   useUserBuffer?(buffer: Buffer): void;
@@ -67,7 +63,7 @@ export function acceptConnection(
   const connection = new NodeConnection(NO_OWNER_YET, readBuffer, localPath, (onread) => {
     return new Socket({ ...socketOptions(onread), handle, readable: true, writable: true } as SocketOptions);
   });
-  if (HAS_SYSTEM_DESCRIPTORS) connection.bypassStream();
+  if (HAS_SYSTEM_DESCRIPTORS) connection.directDescriptor = connection.descriptor;
   return connection;
 }
 
@@ -113,7 +109,7 @@ function socketOptions(onread: OnReadOpts): SocketOptions {
   return { allowHalfOpen: true, noDelay: true, writableHighWaterMark: 1, onread };
 }
 
-export class NodeConnection implements Connection, DirectReader {
+export class NodeConnection implements Connection {
   /** The descriptor for {@link tryWrite}. Negative if all bytes must pass the socket, as on Windows and with TLS. */
   directDescriptor = -1;
   protected readonly socket: Socket;
@@ -132,7 +128,15 @@ export class NodeConnection implements Connection, DirectReader {
     const onread: OnReadOpts = {
       buffer: readBuffer.bytes,
       callback: (length) => {
-        if (!this.finished) this.deliver(length);
+        if (this.finished) return true;
+        turnEnds.beginRead(length);
+        try {
+          this.handler.onData(this.readBuffer.filled(length));
+        } catch (error) {
+          turnEnds.endLate();
+          throw error;
+        }
+        turnEnds.endRead();
         return true;
       },
     };
@@ -165,31 +169,8 @@ export class NodeConnection implements Connection, DirectReader {
   writeDirectlyWhenConnected(): void {
     this.socket.once('connect', () => {
       // Bytes that the socket has kept must come first.
-      if (this.socket.writableLength === 0) this.bypassStream();
+      if (this.socket.writableLength === 0) this.directDescriptor = this.descriptor;
     });
-  }
-
-  bypassStream(): void {
-    const handle = (this.socket as unknown as SocketInternals)._handle;
-    this.directDescriptor = this.descriptor;
-    if (handle) readDirectly(handle, this);
-  }
-
-  takeRead(sizeBytes: number): boolean {
-    if (this.finished || this.directDescriptor < 0) return false;
-    this.deliver(sizeBytes);
-    return true;
-  }
-
-  private deliver(length: number): void {
-    turnEnds.beginRead(length);
-    try {
-      this.handler.onData(this.readBuffer.filled(length));
-    } catch (error) {
-      turnEnds.endLate();
-      throw error;
-    }
-    turnEnds.endRead();
   }
 
   get isTls(): boolean {
@@ -235,7 +216,7 @@ export class NodeConnection implements Connection, DirectReader {
   tryWrite(bytes: Buffer, length: number, start = 0): number {
     if (this.directDescriptor < 0 || this.awaitingDrain || this.finished) return 0;
     try {
-      return writeNow(this.directDescriptor, bytes, start, length);
+      return writeSync(this.directDescriptor, bytes, start, length);
     } catch (error) {
       // The socket gets these bytes next. If the connection is broken, the socket reports that to the owner.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
