@@ -136,6 +136,12 @@ test('a cluster with an open slot, a shard without a replica, and slots without 
   await finds(args, 'no-quorum', 2, /vedette-server/);
 });
 
+test('a cluster node is recognized by its address alone', async () => {
+  const cluster = stopped(await startCluster());
+  const { mode, members } = await statusOf([addressOf(cluster.nodes[0])]);
+  expect([mode, members.length]).toEqual(['cluster', cluster.nodes.length]);
+});
+
 test('a group of stock Redis', async () => {
   needs('redis');
   const stock = ['stock', 'stock', 'stock'] as const;

@@ -13,7 +13,7 @@ import { changeLog } from './change-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
-import { hasSentinel } from './sentinel-detection.js';
+import { hasSentinel, unmanagedServerMode } from './instance-detection.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
@@ -71,7 +71,7 @@ export async function accessFrom(
   return accessToSeeds(platform, flags, seeds);
 }
 
-/** The addresses are those of members or of sentinels. The port decides which kind is tried first. */
+/** The addresses are those of members, or of any instances of a Sentinel group or a cluster. The port decides which kind is tried first. */
 async function accessByAddress(
   platform: Platform,
   flags: TargetFlags,
@@ -79,15 +79,25 @@ async function accessByAddress(
   absentMember: 'fail' | 'show',
 ): Promise<Access> {
   const addresses = names.map((name) => addressOf(name, 'clients'));
-  const areSentinels = (): Promise<boolean> =>
-    hasSentinel(platformFor(platform, flags, changeLog(platform)), addresses, flags.timeout);
+  const areSentinels = (candidates: readonly HostAndPort[]): Promise<boolean> =>
+    hasSentinel(platformFor(platform, flags, changeLog(platform)), candidates, flags.timeout);
   const hasSentinelPort = addresses.some(({ port }) => port === SENTINEL_PORT);
-  if (hasSentinelPort && (await areSentinels())) return accessToSeeds(platform, flags, addresses);
-  if (hasSentinelPort || addresses.every(({ port }) => port === SERVER_PORT))
-    return accessToMembers(platform, flags, names, absentMember);
+  if (hasSentinelPort && (await areSentinels(addresses))) return accessToSeeds(platform, flags, addresses);
+  if (hasSentinelPort) return accessToMembers(platform, flags, names, absentMember);
   const access = await accessToMembers(platform, flags, names, 'show');
   if (access.absence === undefined) return access;
-  if (await areSentinels()) return accessToSeeds(platform, flags, addresses);
+  const { machine, target } = access;
+  const [isSentinel, ...modes] = await Promise.all([
+    areSentinels(addresses),
+    ...addresses.map((address) =>
+      unmanagedServerMode(machine, address, target.serverCredentials, flags.timeout),
+    ),
+  ]);
+  if (isSentinel) return accessToSeeds(platform, flags, addresses);
+  if (modes.includes('cluster')) return accessToSeeds(platform, { ...flags, cluster: addresses }, addresses);
+  const sentinels = addresses.map(({ host }) => ({ host, port: SENTINEL_PORT }));
+  const isUsualServer = modes.some((mode, index) => mode !== null && addresses[index].port === SERVER_PORT);
+  if (isUsualServer && (await areSentinels(sentinels))) return accessToSeeds(platform, flags, sentinels);
   if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
   return access;
 }

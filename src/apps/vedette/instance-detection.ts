@@ -1,7 +1,10 @@
-/** Recognizes a sentinel whose address was given in place of a member. */
+/** Recognizes a sentinel, a server or a cluster node whose address was given in place of a member. */
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import type { Credentials } from '../../client/credentials.js';
+import { infoFields } from '../../client/info.js';
 import { ReplyError } from '../../client/reply.js';
+import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
 import { SENTINEL_PORT } from './option-values.js';
 
 export async function hasSentinel(
@@ -25,6 +28,25 @@ function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: n
           (reply.message.includes('wrong number of arguments') ||
             (reply.code === 'NOAUTH' && address.port === SENTINEL_PORT)),
       );
+    }),
+  );
+}
+
+/** The mode of a server that `vedette serve` does not run. Null for a member's server or proxy, and without an answer. */
+export function unmanagedServerMode(
+  platform: ClientPlatform,
+  address: HostAndPort,
+  credentials: Credentials,
+  timeoutMs: number,
+): Promise<'cluster' | 'standalone' | null> {
+  const connection = new ClientConnection(platform, { ...credentials, address, callTimeoutMs: timeoutMs });
+  return new Promise((resolve) =>
+    connection.ask(['INFO', 'cluster', REVISION_SECTION], (_error, reply) => {
+      connection.close();
+      const info = infoFields(reply);
+      const clusterEnabled = info.get('cluster_enabled');
+      if (clusterEnabled === undefined || info.has(REVISION_SECTION)) resolve(null);
+      else resolve(clusterEnabled === '1' ? 'cluster' : 'standalone');
     }),
   );
 }

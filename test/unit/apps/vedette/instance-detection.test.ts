@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasSentinel } from '../../../../src/apps/vedette/sentinel-detection.js';
+import { hasSentinel, unmanagedServerMode } from '../../../../src/apps/vedette/instance-detection.js';
 import { SentinelWorld } from '../../../support/sentinel-world.js';
 
 test('a sentinel is recognized without its password, and neither a server nor a closed port is', async () => {
@@ -16,4 +16,16 @@ test('a sentinel is recognized without its password, and neither a server nor a 
   const answers = addresses.map((address) => hasSentinel(process, [address], 1000));
   world.advance(2000);
   expect(await Promise.all(answers)).toEqual([true, false, false]);
+});
+
+test('a server outside `vedette serve` is recognized only after a login', async () => {
+  const world = new SentinelWorld();
+  world.startServer('server-1', null, ['requirepass word']);
+  world.advance(100);
+  const process = world.virtualWorld.createProcess('status');
+  const answers = ['word', 'wrong'].map((password) =>
+    unmanagedServerMode(process, { host: 'server-1', port: 6379 }, { password }, 1000),
+  );
+  world.advance(2000);
+  expect(await Promise.all(answers)).toEqual(['standalone', null]);
 });
