@@ -40,7 +40,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'vedette watch exports no metrics, so no other alert can fire.'
+          summary: 'Metrics of Vedette cannot be scraped, so other alerts may not fire.'
       - alert: VedetteProxyHasNoMaster
         expr: vedette_proxy_has_master == 0 unless on (namespace, job) vedette_health == 2
         for: 1m

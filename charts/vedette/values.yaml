@@ -99,7 +99,7 @@ networkPolicy:
   enabled: false
   # The peers that may use the client ports, as in the `from` of a NetworkPolicy.
   clients: [{ podSelector: {} }]
-  # The peers that may read the metrics and the dashboard.
+  # The peers that may read the metrics and the dashboard. Add a namespaceSelector for a Prometheus in another namespace.
   monitors: [{ podSelector: {} }]
 
 metrics:

@@ -74,7 +74,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   },
   suspected: {
     signs: { '+sdown': '{member} does not answer', pfail: '{member} does not answer' },
-    told: ({ peer }) => (peer.role === 'master' ? 'the master does not answer' : null),
+    told: ({ peer }) => (peer.role === 'master' ? 'the master is suspected to be down' : null),
     hasSubject: true,
     opens: true,
     tone: 'bad',
@@ -95,9 +95,9 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   delayed: verbose('election-scheduled'),
   'epoch-advanced': verbose('+new-epoch'),
   'attempt-started': {
-    signs: { '+try-failover': 'begins an attempt', 'election-started': 'asks for votes ({detail})' },
+    signs: { '+try-failover': 'starts an election', 'election-started': 'asks for votes ({detail})' },
     told: ({ epoch, reasons }) =>
-      `begins an attempt in epoch ${epoch}${reasons === undefined ? '' : `: ${reasons}`}`,
+      `starts an election in epoch ${epoch}${reasons === undefined ? '' : `: ${reasons}`}`,
     opens: true,
   },
   'vote-cast': {
@@ -122,7 +122,8 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   ),
   'replica-chosen': {
     signs: { '+selected-slave': 'chooses {member}' },
-    told: ({ peer, reasons }) => `chooses ${addressOf(peer)}: ${reasons ?? 'it leads the durable group'}`,
+    told: ({ peer, reasons }) =>
+      `chooses ${addressOf(peer)}: ${reasons ?? 'the durable group has elected it'}`,
   },
   'choice-refused': {
     signs: {},
@@ -138,8 +139,8 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   },
   'configuration-adopted': verbose('+config-update-from'),
   switched: {
-    signs: { '+switch-master': 'sends clients to {member}' },
-    told: ({ to }) => `sends clients to ${addressOf(to)}`,
+    signs: { '+switch-master': 'announces the master {member}' },
+    told: ({ to }) => `announces the master ${addressOf(to)}`,
     opens: true,
     ends: 'announcement',
     tone: 'good',

@@ -46,7 +46,7 @@ async function withPage(args, measure) {
 }
 
 async function delay(page) {
-  await page.getByText('Start the load').click();
+  await page.getByText('Start test writes').click();
   await sleep(3000);
   await page.evaluate(() => {
     const delays = (globalThis.delays = {});

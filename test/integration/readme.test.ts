@@ -51,8 +51,7 @@ test('the programs find the topology that `npm start` starts', { timeout: LIMIT_
       started.on('close', () => reject(new Error(output)));
     });
     const here = (name: string): string => exampleOf(PAGE, name).replace('26379', String(port + 20_000));
-    const tells = "\nconsole.log(await redis.get('greeting'));\nredis.disconnect();\n";
-    expect(await run('ioredis', here('ioredis') + tells)).toBe('hello\n');
+    expect(await run('ioredis', here('ioredis'))).toBe('hello\n');
     // A sentinel has half a second to reply, so a busy machine may need several attempts.
     await waitUntil(platform, LIMIT_MS / 2, async () => {
       try {

@@ -172,8 +172,8 @@ test('a master is killed by its button, and each phase appears', async () => {
   const errors: Error[] = [];
   page.on('pageerror', (error) => errors.push(error));
   await page.goto(url);
-  await page.getByText('Start the load').press('Enter');
-  await page.getByText('Stop the load').waitFor();
+  await page.getByText('Start test writes').press('Enter');
+  await page.getByText('Stop test writes').waitFor();
   await page.getByLabel(`127.0.0.1:${port}`).getByText('Kill').click();
   for (const event of [
     'fault',

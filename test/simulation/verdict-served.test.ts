@@ -31,7 +31,7 @@ test('the status names password files that stay different, and a member that nob
   };
   world.machine('c').passwords = ['mistyped'];
   world.advance(1000);
-  expect(await seen()).toMatch(/^healthy.*another password/s);
+  expect(await seen()).toMatch(/^healthy.*a different password/s);
   world.start('d', { members: ['a', 'b', 'd'] });
   world.advance(ROTATION_MS);
   expect(await seen()).toMatch(/^at-risk.*one file at a\S* b\S* another at c/s);

@@ -40,11 +40,11 @@ const RULES: Rules = {
       : 'The members could not start after a power failure. Keep aof-load-truncated yes.',
   'repl-backlog-size': (values) =>
     isBacklogTooLarge(values)
-      ? 'The backlog would take the memory of the data. Give repl-backlog-size at most half of maxmemory.'
+      ? 'The backlog would take the memory of the data. Set repl-backlog-size to at most half of maxmemory.'
       : null,
   maxmemory: (values) =>
     !values['repl-backlog-follows-maxmemory'] && isBacklogTooLarge(values)
-      ? 'The backlog would take the memory of the data. Give maxmemory at least twice repl-backlog-size, or lower that size first.'
+      ? 'The backlog would take the memory of the data. Set maxmemory to at least twice repl-backlog-size, or lower that size first.'
       : null,
   'client-output-buffer-limit': ({ 'client-output-buffer-limit': limits }) =>
     [limits.normal, limits.replica, limits.pubsub].some(
@@ -66,13 +66,13 @@ export function harmOf(name: DirectiveName, values: ConfigValues, hasPassword: b
 
 function atLeast(name: NumericName, least: number, harm: string): Rules {
   const rule: Rule = (values) =>
-    values[name] < least ? `With that value ${harm}. Give ${name} at least ${least}.` : null;
+    values[name] < least ? `With that value ${harm}. Set ${name} to at least ${least}.` : null;
   return { [name]: rule };
 }
 
 function atMost(name: NumericName, most: number, harm: string): Rules {
   const rule: Rule = (values) =>
-    values[name] > most ? `With that value ${harm}. Give ${name} at most ${most}.` : null;
+    values[name] > most ? `With that value ${harm}. Set ${name} to at most ${most}.` : null;
   return { [name]: rule };
 }
 
@@ -81,7 +81,7 @@ function isTight(limitBytes: number): boolean {
 }
 
 function tightBuffer(name: DirectiveName): string {
-  return `With that value ${NO_LINK}. Give ${name} at least 64kb, or 0 for no limit.`;
+  return `With that value ${NO_LINK}. Set ${name} to at least 64kb, or 0 for no limit.`;
 }
 
 function replicaCount(values: ConfigValues): number {
@@ -94,7 +94,7 @@ function tooManyReplicas(values: ConfigValues): string | null {
   const most = hasFailover ? replicas - 1 : replicas;
   if (values['min-replicas-to-write'] <= most || values['min-replicas-max-lag'] === 0) return null;
   const when = values['min-replicas-to-write'] > replicas ? 'at once' : 'when one member fails';
-  return `Writes would stop ${when}. Give min-replicas-to-write at most ${most}. For more copies of each write, change --members.`;
+  return `Writes would stop ${when}. Set min-replicas-to-write to at most ${most}. For more copies of each write, change --members.`;
 }
 
 function isBacklogTooLarge(values: ConfigValues): boolean {

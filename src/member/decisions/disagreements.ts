@@ -38,7 +38,7 @@ export function disagreements({ own, contacts, others }: GroupView): Note[] {
       : [
           {
             kind: 'passwords-differ',
-            text: `${otherPassword.name} has another password than ${own.name}.`,
+            text: `${otherPassword.name} has a different password than ${own.name}.`,
             detail: 'Clients may use either until all members have the same.',
           } as const,
         ]),

@@ -101,6 +101,11 @@ export function parseMemberName(text: string, defaultPort = CLIENT_PORT): Member
   const address = parseAddress(text.trim().toLowerCase(), defaultPort);
   const name = address === null ? null : formatAddress(address);
   if (isMemberName(name)) return name;
+  if (address?.port === defaultPort && defaultPort > HIGHEST_MEMBER_PORT)
+    throw new ServeError(
+      'BAD_LIST',
+      `the port ${defaultPort} is too high: the limit is ${HIGHEST_MEMBER_PORT}`,
+    );
   throw new ServeError(
     'BAD_LIST',
     `"${text}" is not HOST or HOST:PORT with a port from 1 to ${HIGHEST_MEMBER_PORT}`,

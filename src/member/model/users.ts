@@ -19,7 +19,7 @@ const OBSERVING =
   '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
 /** The page also shows the load, and searches the largest keys. */
 const MEASURING = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
-/** The follower of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
+/** The replication connection of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
 const FOLLOWING = '+role +psync +replconf';
 const READING_SLOTS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
 

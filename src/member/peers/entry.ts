@@ -36,7 +36,11 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
     return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
-    if (!facts.hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    if (!facts.hasPassword)
+      return {
+        refusal:
+          "WRONGPASS The password is missing or wrong. Use the group's password, not that of an ACL user.",
+      };
     return { isFellow: false, getsKeyring: getsSecret, getsSecret };
   }
   // A member that is new to the group could as well join again with the password.

@@ -265,7 +265,7 @@ export class PeerStream {
       return { kind: 'answered', report: kept, secret, keyring, grantsTurn, routing };
     }
     const code = answer instanceof ReplyError ? answer.code : '';
-    if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'it has another password' };
+    if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };
     if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };
     if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
     return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };

@@ -22,7 +22,7 @@ function wayForSetting(name: string, value: string, quorum: number | undefined):
     case 'failover-timeout':
       // With less time a busy master is taken for dead, or a hand-over that works is given up.
       return Number(value) < ELECTION_MS / 2
-        ? `Give ${name} at least ${ELECTION_MS / 2}, or change --down-after.`
+        ? `Set ${name} to at least ${ELECTION_MS / 2}, or change --down-after.`
         : null;
     case 'auth-user':
     case 'auth-pass':

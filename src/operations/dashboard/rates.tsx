@@ -70,7 +70,7 @@ export function Load({ lab: { isLoaded, samples, pauses, proxy }, act }: { lab: 
       <h2>Test writes{proxy !== null && ' through the proxy'}</h2>
       <div class="card">
         <button onClick={() => act(isLoaded ? 'stop-load' : 'start-load')}>
-          {isLoaded ? 'Stop the load' : 'Start the load'}
+          {isLoaded ? 'Stop test writes' : 'Start test writes'}
         </button>
         {samples.length > 0 && <Rates lines={[line('acknowledged', '#1a936f'), line('failed', '#d55e00')]} />}
         {pauses.toReversed().map(({ startMs, ms, errors }) => (

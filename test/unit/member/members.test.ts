@@ -91,7 +91,7 @@ describe('a formation', () => {
       PASSWORD,
       /lists of members differ: c:6379 has --members a:6379,b:6379,c:6379,d:6379/,
     ],
-    ['another password', THREE, 'other', /c:6379: it has another password/],
+    ['another password', THREE, 'other', /c:6379: authentication failed/],
   ])('names a member with %s', (_, options, password, note) => {
     const world = new ServedWorld();
     for (const host of ['a', 'b']) world.start(host, THREE);

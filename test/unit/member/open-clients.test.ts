@@ -38,7 +38,7 @@ test('members and orders need the password', () => {
   world.start('d', { ...OPEN, members: [...OPEN.members, 'd'] }, []);
   world.advance(2000);
   expect(world.machine('d').member!.report.group).toBeNull();
-  expect(world.notesOf('d').join()).toContain('another password');
+  expect(world.notesOf('d').join()).toContain('authentication failed');
   expect(world.order('a', 'rotate-secret', undefined, 'mistyped')).toMatch(/^WRONGPASS/);
 });
 

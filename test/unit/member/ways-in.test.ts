@@ -82,7 +82,7 @@ describe('a proxy that is no member', () => {
   });
 
   test.each([
-    ['it has another password', THREE, 'wrong'],
+    ['authentication failed', THREE, 'wrong'],
     ['it is not part of a cluster', NINE, PASSWORD],
   ])('ends the wait at its limit, and tells of a member that %s', (reason, options, password) => {
     const world = formed({ members: ['a'] });

@@ -25,7 +25,7 @@ import type { Screen } from '../screen.js';
 import type { ListingFlags } from './restore-commands.js';
 
 const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
-  untimed: 'its writes have no timestamps',
+  untimed: 'its writes are archived, but have no restore points',
   missing: 'its writes are not archived',
 };
 

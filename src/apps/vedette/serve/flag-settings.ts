@@ -315,7 +315,7 @@ function checkLines({ places, users, renamedCommands }: LoadedLines, path: strin
     ),
     ...users.flatMap((line) =>
       /^(default$|vedette-)/.test(line.words[1])
-        ? [{ line, text: `the member defines the user ${line.words[1]} itself` }]
+        ? [{ line, text: `the user ${line.words[1]} is reserved, and managed by vedette serve` }]
         : [],
     ),
     ...renamedCommands.flatMap((line) =>

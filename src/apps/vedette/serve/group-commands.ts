@@ -169,7 +169,9 @@ export function addGroupCommands(
       memberList,
     )
     .addOption(
-      new Option('--only <phase>', 'first wait until all those members have that list').choices(['after']),
+      new Option('--only <phase>', 'first wait until every member has the new member list').choices([
+        'after',
+      ]),
     );
 
   add('rebalance', 'spread the data over added members, and drain those that leave', runReshard)

@@ -113,7 +113,7 @@ function optionGroups(): Record<string, Option[]> {
     'Group:': [
       new Option(
         '--members <names>',
-        'comma-separated list of all members, as HOST or HOST:PORT (default: one on loopback)',
+        'comma-separated list of all members, as HOST or HOST:PORT (default: a single member on localhost)',
       ),
       new Option('--witness <names>', 'members that vote but store no data'),
       new Option(

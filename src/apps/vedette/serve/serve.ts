@@ -174,18 +174,22 @@ async function checkPorts(
   const endMs = platform.clock.monotonicMs() + PORT_WAIT_MS;
   for (const { kind, host } of bindHostsOf(access).flatMap((host) => kinds.map((kind) => ({ kind, host })))) {
     const address = { host, port: addressOf(self, kind).port };
+    const advice =
+      kind === 'clients'
+        ? ''
+        : `. It is the client port plus ${address.port - addressOf(self, 'clients').port}; free it, or choose another client port`;
     for (let error; (error = await listeningError(platform, address)) !== null;) {
       if (error.code !== 'EADDRINUSE' || platform.clock.monotonicMs() > endMs)
         throw new ServeError(
           'PORT_IN_USE',
-          `cannot listen on ${formatAddress(address)} (${kind}): ${systemErrorText(error)}`,
+          `cannot listen on ${formatAddress(address)} (${kind}): ${systemErrorText(error)}${advice}`,
         );
       await delay(platform.timers, PORT_RETRY_MS);
     }
     if (await hasListener(platform, host, address.port))
       throw new ServeError(
         'PORT_IN_USE',
-        `cannot listen on ${formatAddress(address)} (${kind}): another process accepts connections there`,
+        `cannot listen on ${formatAddress(address)} (${kind}): another process accepts connections there${advice}`,
       );
   }
 }
@@ -208,7 +212,7 @@ function announce(
     sentinel: 'Sentinel clients',
     http: 'the dashboard',
     peers: 'members',
-    server: 'members',
+    server: access.list.isCluster ? 'the cluster bus' : 'replication',
   };
   const kinds = portsOf(access, self, flags);
   if (hasProxyPort) kinds.splice(1, 0, 'proxy');

@@ -82,7 +82,7 @@ export function printLoad(screen: Screen, figures: Load, showsAll: boolean): voi
   for (const note of notes) screen.field('note', screen.colors.yellow(note));
   print(commandTable(figures), 'No commands were seen.');
   print(clientTable(figures), 'No active clients were seen.');
-  print(slowTable(figures), 'No slow commands are known.');
+  print(slowTable(figures), 'The slow log is empty.');
   if (largestKeys === null) return;
   print(keyTable(largestKeys), 'No keys were found.');
   screen.indented(searchText(largestKeys), 0);

@@ -102,13 +102,13 @@ export function memoryText({ usedBytes, limitBytes }: Memory): string {
 export function evictionText({ keys, policy, limitBytes, evictedKeys, evictionsPerSecond }: Memory): string {
   const count = `${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'}.`;
   if (limitBytes === null) return count;
-  if (policy === 'noeviction') return `${count} None are evicted: at the limit writes fail.`;
+  if (policy === 'noeviction') return `${count} With noeviction, writes fail at maxmemory.`;
   return `${count} Evicted by ${policy}: ${formatCount(evictionsPerSecond)} per second, ${formatCount(evictedKeys)} in total.`;
 }
 
 export function waitText(waits: Waits): string {
   const total = waits.buckets.reduce((sum, { commands }) => sum + commands, 0);
-  if (total === 0) return 'No command has passed a proxy.';
+  if (total === 0) return 'The proxies have had no traffic.';
   const [half, most, all] = [0.5, 0.99, 1].map((share) => {
     let seen = 0;
     return bucketText(

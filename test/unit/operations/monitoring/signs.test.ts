@@ -8,10 +8,10 @@ import { signOfMessage, signsBetween, stepOf } from '../../../../src/operations/
 const REPLICA = 'slave b:2 b 2 @ m a 1';
 
 test.each([
-  ['+sdown', 'master m a 1', 'suspected', 'a:1', 'the master does not answer'],
+  ['+sdown', 'master m a 1', 'suspected', 'a:1', 'the master is suspected to be down'],
   ['+sdown', REPLICA, 'suspected', '', 'b:2 does not answer'],
   ['+promoted-slave', REPLICA, 'promoted', 'a:1', 'b:2 is a master'],
-  ['+switch-master', 'm a 1 ::1 2', 'switched', 'a:1', 'sends clients to [::1]:2'],
+  ['+switch-master', 'm a 1 ::1 2', 'switched', 'a:1', 'announces the master [::1]:2'],
   ['-failover-refused', 'master m a 1 #no quorum', 'held-back', 'a:1', 'does not fail over: no quorum'],
   ['+new-epoch', '7', 'epoch-advanced', '', ''],
 ])('%s %s', (channel, payload, event, master, text) => {
