@@ -48,6 +48,27 @@ describe.each(ORACLES)('Vedette and %s', (oracle) => {
     }
   });
 
+  test.each(['%.0f', '%.2f', '%.0e', '%.2e', '%.1g', '%.3g', '%.14g'])(
+    '%s rounds ties alike',
+    async (format) => {
+      const source = `local texts = {}
+      for i = 1, 200 do
+        for _, n in ipairs({i / 16, -i / 2, i * 25, i / 1000, 1.7e15 + i * 50}) do texts[#texts + 1] = string.format('${format}', n) end
+      end
+      return texts`;
+      expectSame(oracle, `numbers in the format ${format}`, ...(await both(source)));
+    },
+  );
+
+  test.each([
+    'pcall(fail)',
+    'xpcall(fail, function(e) return e end)',
+    'coroutine.resume(coroutine.create(fail))',
+  ])("%s returns a command's error as the same type", async (call) => {
+    const source = `local function fail() redis.call('incr') end return type(select(2, ${call}))`;
+    expectSame(oracle, `EVAL ${source}`, ...(await both(source)));
+  });
+
   test(`both servers give the same result for ${GENERATED} generated expressions`, async () => {
     const generator = new ExpressionGenerator(SEED);
     for (let i = 0; i < GENERATED; i++) {

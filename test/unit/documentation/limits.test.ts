@@ -85,7 +85,7 @@ describe('a script gets', () => {
       1000,
       (n) => script(`cjson.decode(("["):rep(${n}) .. ("]"):rep(${n}))`),
     ],
-    ['Cannot serialise, excessive depth', 1000, (n) => script(`${nested(n)} cjson.encode(t)`)],
+    ['Cannot serialise, excessive nesting', 1000, (n) => script(`${nested(n)} cjson.encode(t)`)],
     ['Bad data format in input.', 1000, (n) => script(`cmsgpack.unpack(("\\145"):rep(${n}) .. "\\1")`)],
     ['reached lua stack limit', 1000, (n) => script(`${nested(n + 1)} return t`)],
   ])('%s', (...row) => check({}, row));

@@ -90,7 +90,7 @@ export class JsonEncoder {
   }
 
   private depthError(): LuaRuntimeError {
-    return new LuaRuntimeError(`Cannot serialise, excessive depth (${this.depth})`);
+    return new LuaRuntimeError(`Cannot serialise, excessive nesting (${this.depth})`);
   }
 
   private table(table: LuaTable): void {

@@ -15,7 +15,9 @@ export function formatGeneral(value: number, precision: number): string {
   if (digits <= EXACT_DIGITS && Math.abs(value) >= 1e-4) {
     // `toPrecision` and C agree on when a large number gets an exponent, but write it differently.
     const text = value.toPrecision(digits);
-    if (!text.includes('e')) return withoutTrailingZeros(text);
+    const point = text.indexOf('.');
+    const decimals = point < 0 ? 0 : text.length - point - 1;
+    if (!text.includes('e')) return withoutTrailingZeros(tieToEven(text, value, decimals));
   }
   const [mantissa, exponentText] = exponential(value, digits - 1).split('e');
   const exponent = Number(exponentText);
@@ -27,16 +29,31 @@ export function formatGeneral(value: number, precision: number): string {
 
 /** `toExponential` for more than the 100 digits that JavaScript allows. */
 export function exponential(value: number, digits: number): string {
-  if (digits <= 100) return value.toExponential(digits);
-  const [mantissa, exponent] = value.toExponential(100).split('e');
-  return `${mantissa}${'0'.repeat(digits - 100)}e${exponent}`;
+  const kept = Math.min(digits, 100);
+  const [mantissa, exponent] = value.toExponential(kept).split('e');
+  return `${tieToEven(mantissa, value, kept - Number(exponent))}${'0'.repeat(digits - kept)}e${exponent}`;
 }
 
 /** `%.{digits}f` of C, also for large numbers, which `toFixed` writes with an exponent, and for more than 100 digits. */
 export function fixed(value: number, digits: number): string {
   const kept = Math.min(digits, 100);
-  const text = Math.abs(value) < 1e21 ? value.toFixed(kept) : bigFixed(value, kept);
+  const text = Math.abs(value) < 1e21 ? tieToEven(value.toFixed(kept), value, kept) : bigFixed(value, kept);
   return digits === kept ? text : text + '0'.repeat(digits - kept);
+}
+
+/**
+ * JavaScript rounds an exact tie away from zero, and C to the even digit.
+ * @param decimals the place of the last digit of `rounded`; negative for tens, hundreds and so on
+ */
+function tieToEven(rounded: string, value: number, decimals: number): string {
+  const isTie =
+    decimals >= 0
+      ? (Math.abs(value) * 2 ** decimals) % 1 === 0.5
+      : Number.isInteger(value) &&
+        2n * (BigInt(Math.abs(value)) % 10n ** BigInt(-decimals)) === 10n ** BigInt(-decimals);
+  if (!isTie) return rounded;
+  const lastDigit = Number(rounded.at(-1));
+  return rounded.slice(0, -1) + (lastDigit - (lastDigit % 2));
 }
 
 function bigFixed(value: number, digits: number): string {

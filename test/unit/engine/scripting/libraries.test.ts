@@ -34,7 +34,7 @@ describe.each([
   [
     'cjson',
     'local t = {} t.t = t return cjson.encode(t)',
-    'ERR user_script:1: Cannot serialise, excessive depth (1001)',
+    'ERR user_script:1: Cannot serialise, excessive nesting (1001)',
   ],
   [
     'cjson',

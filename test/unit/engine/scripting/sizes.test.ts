@@ -46,7 +46,7 @@ describe('cjson with the highest depth limit', () => {
 
   test('refuses a table that contains itself', () => {
     const source = 'cjson.encode_max_depth(2^31 - 1) local t = {} t[1] = t return pcall(cjson.encode, t)';
-    expect(run(source)).toContain('excessive depth');
+    expect(run(source)).toContain('excessive nesting');
   });
 });
 

@@ -91,7 +91,10 @@ function* protectedCall(args: LuaValue[]): Callback {
   try {
     return [true, ...(yield* call(args[0], args.slice(1)))];
   } catch (error) {
-    return [false, caught(error)];
+    // Redis's `pcall`, and no other function, unwraps the table of a command's error.
+    const value = caught(error);
+    const text = value instanceof LuaTable ? value.getString('err') : undefined;
+    return [false, typeof text === 'string' ? text : value];
   }
 }
 
@@ -104,12 +107,10 @@ function* protectedCallWithHandler(args: LuaValue[]): Callback {
   }
 }
 
-/** The value that `pcall` returns for an error. For an error of Redis, a table with the field `err`, it is that field. */
+/** The Lua value of an error. */
 export function caught(error: unknown): LuaValue {
   if (!(error instanceof LuaError)) throw error;
-  const { value } = error;
-  const text = value instanceof LuaTable ? value.getString('err') : undefined;
-  return typeof text === 'string' ? text : value;
+  return error.value;
 }
 
 function rawSet(args: Args, machine: Machine): LuaValue[] {
