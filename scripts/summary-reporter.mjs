@@ -1,5 +1,5 @@
 /**
- * Ends a run with its dearest files, with a line for each failed test, for each process or folder that it left (leftovers.mjs) and for each outside
+ * Ends a run with its slowest files, with a line for each failed test, for each process or folder that it left (leftovers.mjs) and for each outside
  * program that was missing (test/support/programs.ts), and with the numbers of tests in one plain line. Each thing that was left
  * counts as a failed test. With VEDETTE_REQUIRE_PROGRAMS so does a test without its program.
  */
@@ -76,7 +76,7 @@ function printCpuTimes(modules) {
   }));
   const total = times.reduce((sum, { seconds }) => sum + seconds, 0);
   if (total === 0) return;
-  console.log(`CPU time of the test files: ${total.toFixed(0)} s. The dearest:`);
+  console.log(`CPU time of the test files: ${total.toFixed(0)} s. The slowest:`);
   for (const { name, seconds } of times.sort((a, b) => b.seconds - a.seconds).slice(0, SHOWN_FILES))
     console.log(`${seconds.toFixed(1).padStart(8)} s  ${name}`);
 }

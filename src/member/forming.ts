@@ -89,7 +89,7 @@ export class Forming {
           return [
             {
               kind: 'information',
-              text: `The other members will synchronize from ${formation.follower} after its take-over.`,
+              text: `The other members will synchronize from ${formation.follower} after the cutover.`,
             },
           ];
         this.moveIn ??= this.owner.createMoveIn(source);

@@ -72,7 +72,7 @@ export class MoveIn {
 
   /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */
   takeOver(fences: boolean, done: OrderDone): void {
-    if (this.isTakingOver) return done('another take-over is under way');
+    if (this.isTakingOver) return done('another cutover is in progress');
     if (!this.isCurrent) return done('the copy of the data is not complete yet');
     this.isTakingOver = true;
     const connection = this.connect();

@@ -1,5 +1,5 @@
 /**
- * Measures the CPU time and the waits at a load far below saturation: lone requests on 20 connections, half of them writes.
+ * Measures the CPU time and the latency at a load far below saturation: unpipelined requests on 20 connections, half of them writes.
  * Three members of `vedette serve` stand beside three stock servers with logs, three sentinels and HAProxy, and beside a proxy,
  * a master and one replica in bare Node. All their processes count. It needs Linux, python3 and haproxy.
  * With `appendfsync always` three members of etcd take part too, if it is installed.
@@ -7,7 +7,7 @@
  *   npm run bench -- everyday [--stock valkey-server] [--etcd etcd] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
  *                             [--cases defaults,always,rewrite]
  *
- * The sides take turns. A wait counts from the moment at which its request was due. For the last case the groups get `--keys` further
+ * The sides take turns. Latency counts from the moment at which its request was due. For the last case the groups get `--keys` further
  * keys, and their masters rewrite the log without a break.
  */
 import { spawn } from 'node:child_process';
@@ -125,7 +125,7 @@ async function measureAll(pool, group, topology, bare) {
     rows.push(...(await compare('rewrite', [stock, ours], loadDuringRewrites)));
   }
   for (const { master } of [stock, ours]) master.close();
-  printTable(`${options.rate} requests a second; waits in ms`, rows);
+  printTable(`${options.rate} requests a second; latencies in ms`, rows);
 }
 
 const engines = Array(3).fill(engineOf(options.stock));

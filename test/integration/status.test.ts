@@ -18,13 +18,13 @@ async function statusOf(args: readonly string[]): Promise<Status & { exit: numbe
 }
 
 /** Waits for a finding, and checks the exit status that comes with it. */
-async function finds(args: readonly string[], code: FindingCode, exit: number, mend: RegExp): Promise<void> {
+async function finds(args: readonly string[], code: FindingCode, exit: number, fix: RegExp): Promise<void> {
   const look = async () => {
     const status = await statusOf(args);
     const found = status.findings.filter((finding) => finding.code === code);
-    return { exit: status.exit, mend: found.flatMap(({ commands }) => commands).join('\n') };
+    return { exit: status.exit, fix: found.flatMap(({ commands }) => commands).join('\n') };
   };
-  await expect.poll(look, WAIT).toEqual({ exit, mend: expect.stringMatching(mend) as string });
+  await expect.poll(look, WAIT).toEqual({ exit, fix: expect.stringMatching(fix) as string });
 }
 
 async function group(options: Parameters<typeof startSentinelTopology>[0] = {}, ...more: string[]) {

@@ -19,7 +19,7 @@ const UTF16_START = /^(\xff\xfe|\xfe\xff|\0[^\0]|[^\0]\0)/;
 export function textOfFile(bytes: Buffer): Parsed<string> {
   const text = bytes.latin1Slice();
   if (UTF16_START.test(text)) return refused('is saved as UTF-16: save it as UTF-8');
-  if (text.includes('\0')) return refused('is damaged: it contains zero bytes');
+  if (text.includes('\0')) return refused('is corrupt: it contains zero bytes');
   const content = text.startsWith(UTF8_MARK) ? text.slice(UTF8_MARK.length) : text;
   // Old Mac editors end lines with a carriage return only. Without this, a comment would include all lines after it.
   return accepted(content.includes('\r') ? content.replace(/\r+\n|\r/g, '\n') : content);

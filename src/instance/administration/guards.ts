@@ -77,7 +77,7 @@ function wayForArguments(client: Client, { fullName }: Command, request: Request
     case 'failover':
       return config.values['min-replicas-to-acknowledge'] > 0
         ? null
-        : 'No other member has a copy that counts. To add one, change --members.';
+        : 'No other member has a replica that is in sync. To add one, change --members.';
     case 'replconf':
       return pairsIn(request.texts(1)).some(([option]) => /^(group-member|prepare)$/i.test(option))
         ? NO_MEMBER

@@ -31,7 +31,7 @@ const RULES: Rules = {
   ...atLeast('session-max-memory', MB, NO_OUTCOME),
   ...atLeast('session-max-reply-bytes', KB, NO_OUTCOME),
   ...atLeast('session-timeout', 30, NO_OUTCOME),
-  ...atLeast('shutdown-timeout', 1, 'a master that stops could not hand over'),
+  ...atLeast('shutdown-timeout', 1, 'a stopping master would have no time for a switchover'),
   'min-replicas-to-write': tooManyReplicas,
   'min-replicas-max-lag': tooManyReplicas,
   'aof-load-truncated': (values) =>
@@ -93,8 +93,8 @@ function tooManyReplicas(values: ConfigValues): string | null {
   const hasFailover = replicas > 1 || values['durable-witness'] !== null;
   const most = hasFailover ? replicas - 1 : replicas;
   if (values['min-replicas-to-write'] <= most || values['min-replicas-max-lag'] === 0) return null;
-  const when = values['min-replicas-to-write'] > replicas ? 'at once' : 'when one member fails';
-  return `Writes would stop ${when}. Set min-replicas-to-write to at most ${most}. For more copies of each write, change --members.`;
+  const when = values['min-replicas-to-write'] > replicas ? 'immediately' : 'when one member fails';
+  return `Writes would stop ${when}. Set min-replicas-to-write to at most ${most}. To keep each write on more replicas, change --members.`;
 }
 
 function isBacklogTooLarge(values: ConfigValues): boolean {

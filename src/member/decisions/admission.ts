@@ -128,7 +128,7 @@ export function refusalOfSeparation(facts: AdmissionFacts): string | null {
   const [working] = workingListed(facts);
   if (working !== undefined) return `${working.name} is on its list, and works in the original group`;
   const twin = fellowsIn(facts).find(({ id, name }) => id === own.id && own.list.names.includes(name));
-  if (twin !== undefined) return `${twin.name} has a copy of the same folder. Empty one of them.`;
+  if (twin !== undefined) return `${twin.name} has a copy of the same data directory. Empty one of them.`;
   if (takenName(facts) !== null) return `the name ${own.name} leads to another machine`;
   const silent = own.list.names.filter(
     (name) => name !== own.name && contacts.get(name)?.kind !== 'answered',

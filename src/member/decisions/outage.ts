@@ -29,7 +29,7 @@ export function outageNotes(groupView: GroupView, copies: readonly MemberName[])
       : (speaker?.server?.wait ?? waitForPlainMaster(voters));
   if (told === undefined) return [];
   const wait = told.reason === 'masters' ? withUnaskedCopies(told, groupView, copies) : told;
-  // A member that is starting, or has damaged files, may have later writes.
+  // A member that is starting, or has corrupt files, may have later writes.
   const areCopiesKnown =
     holders.every(({ server }) => server !== null) && mates.every(({ trouble }) => trouble === undefined);
   const loss = areCopiesKnown ? lossIn(wait, groupView, bestCopy(holders)?.name ?? null) : null;

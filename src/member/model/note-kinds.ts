@@ -20,7 +20,7 @@ const NOTE_KINDS = [
   'weakness',
   // A link or a clock is broken, and the group works around it.
   'fault',
-  // A problem that a member mends by itself, if the others work.
+  // A problem that a member fixes by itself, if the others work.
   'repairable',
   'problem',
 ] as const;

@@ -115,7 +115,7 @@ export interface Trouble {
   readonly title: string;
   readonly text: string;
   readonly command: string | null;
-  /** The member mends it by itself, if the others work. */
+  /** The member fixes it by itself, if the others work. */
   readonly isRepairable?: boolean;
 }
 

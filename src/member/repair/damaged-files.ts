@@ -26,7 +26,7 @@ export interface Damage {
   readonly problem: string;
   /** The files may be sound, and a new copy would not load either. */
   readonly lacksDatabases?: boolean;
-  /** How to go on with these files, if the usual tools cannot mend them. */
+  /** How to go on with these files, if the usual tools cannot fix them. */
   readonly repair?: string;
 }
 

@@ -117,13 +117,13 @@ export class Repair {
         isRepairable: this.hasOtherCopies,
       };
     }
-    const cause = `${self} has damaged files: ${problem}.`;
+    const cause = `${self} has corrupt files: ${problem}.`;
     const waiting =
       'It keeps them until the group is available, because they may be the last copy of some writes. Start each member that is stopped.';
     const text = this.hasOtherCopies
       ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
       : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
-    return { title: 'A member has damaged files', text, command: null, isRepairable: this.hasOtherCopies };
+    return { title: 'A member has corrupt files', text, command: null, isRepairable: this.hasOtherCopies };
   }
 
   /** Reads a damaged state of the member again, and tells whether it has become sound. */
@@ -184,7 +184,7 @@ export class Repair {
     try {
       const target = files.setAside(damage);
       log.warning(
-        `This member has damaged files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and is resynchronizing.`,
+        `This member has corrupt files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and is resynchronizing.`,
       );
     } catch (error) {
       if (!isSystemError(error)) throw error;

@@ -51,7 +51,7 @@ export class Backpressure {
     const { offset } = this.stream;
     // Only a write can start the throttling.
     if (offset === this.knownOffset && !server.runQueue.isThrottled) return;
-    const slowWriteMs = server.dispatcher.timing.dearWriteMs;
+    const slowWriteMs = server.dispatcher.timing.slowWriteMs;
     const isMaster = server.role === 'master' && server.heldReplies.sparesPlainReplies;
     if (isMaster) this.largestAppendBytes = Math.max(this.largestAppendBytes, offset - this.knownOffset);
     this.knownOffset = offset;

@@ -38,7 +38,7 @@ function ask(
     links.ask(address, NO_TERM, null, (result) => {
       if (awaited === 0) return;
       const isAnswer = typeof result !== 'string' && answersFor(result, member.id);
-      if (result === 'refused') failure = { code: 'refused', reason: 'it refuses the question' };
+      if (result === 'refused') failure = { code: 'refused', reason: 'it refuses the probe' };
       awaited = isAnswer ? 0 : awaited - 1;
       if (awaited === 0) done(isAnswer ? PASSED : failure);
     });

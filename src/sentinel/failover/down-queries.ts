@@ -165,7 +165,7 @@ export class DownQueries {
   #logRefusal(peer: Peer, reply: Reply): void {
     const text = reply instanceof ReplyError ? reply.message : 'malformed reply';
     this.sentinel.log.warning(
-      `Sentinel ${peer.runId} did not answer the question about ${peer.master.name}: ${text}`,
+      `Sentinel ${peer.runId} did not answer the down query for ${peer.master.name}: ${text}`,
     );
   }
 

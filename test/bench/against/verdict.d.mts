@@ -3,5 +3,5 @@ export const LEAST_ROUNDS: number;
 export function compare(ratios: readonly number[]): {
   ratio: number;
   spread: [number, number];
-  verdict: 'same' | 'dearer' | 'cheaper' | 'unclear';
+  verdict: 'same' | 'slower' | 'faster' | 'unclear';
 };

@@ -16,7 +16,7 @@ const ACTIONS = [
   'cut',
   'isolate',
   'hang-disk',
-  'mend',
+  'fix',
   'hand-over',
   'promote',
   'rewrite',
@@ -30,7 +30,7 @@ const ACTIONS = [
 ] as const;
 
 const steps = fc.record({
-  action: fc.constantFrom(...ACTIONS, 'start-all', 'start-all', 'mend'),
+  action: fc.constantFrom(...ACTIONS, 'start-all', 'start-all', 'fix'),
   target: fc.constantFrom('master', 'candidate', 0, 1, 2, 3, 4),
   /** A time in milliseconds, or a state of any server. */
   until: fc.constantFrom(0, 2, 5, 12, 30, 100, 600, 1600, 'campaign', 'victory', 'discard', 'change'),

@@ -44,7 +44,7 @@ export class BurstRun {
       this.write();
       this.wait(until);
     }
-    this.apply('mend');
+    this.apply('fix');
     const spareCount = founders.length >> 1;
     if (burst.shape === 'directed') {
       // Without its timer a group elects by itself only after all servers have stopped.
@@ -126,7 +126,7 @@ export class BurstRun {
           ),
         ),
       'hang-disk': () => repairs.push(process.host.disk.faults.hang('')),
-      mend: () => repairs.splice(0).forEach((repair) => repair()),
+      fix: () => repairs.splice(0).forEach((repair) => repair()),
       'hand-over': () => this.order(name, isShard ? 'CLUSTER FAILOVER' : 'FAILOVER'),
       // A server that has never met the group would begin another one.
       promote: () =>

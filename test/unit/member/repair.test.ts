@@ -69,7 +69,7 @@ describe('a member with damaged files', () => {
       world.advance(8000);
       expect([filesAside(world, 'c'), world.masters]).toEqual([[], []]);
       expect(world.notesOf('c')).toContainEqual(
-        expect.stringMatching(/has damaged files.*may be the last copy/),
+        expect.stringMatching(/has corrupt files.*may be the last copy/),
       );
       expect(world.notesOf('a').join()).not.toContain('To continue without data');
     },
@@ -199,32 +199,32 @@ describe('a member with damaged files', () => {
     ])('for %d ms sets its files aside: %s', (forMs, isSetAside) => {
       const world = withKey();
       world.kill('c');
-      const mend = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO', path });
+      const fix = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO', path });
       world.start('c');
       world.advance(forMs);
-      mend();
+      fix();
       untilReady(world, THREE.members);
       expect(filesAside(world, 'c').length > 0).toBe(isSetAside);
       expect(call(world, 'c', 'INCR', 'n')).toBe(11);
     });
   });
 
-  function unreadableAfterPowerFailure(members: string[]): { world: ServedWorld; mend: () => void } {
+  function unreadableAfterPowerFailure(members: string[]): { world: ServedWorld; fix: () => void } {
     const world = withKey({ members });
     for (const host of members) world.losePower(host);
     const { faults } = world.virtualWorld.host('a').disk;
-    const mend = faults.add({ operation: 'open', code: 'EIO', path: 'durable-group' });
+    const fix = faults.add({ operation: 'open', code: 'EIO', path: 'durable-group' });
     for (const host of members) world.start(host);
-    return { world, mend };
+    return { world, fix };
   }
 
   test.each([
     [['a', 'b'], 12_000],
     [['a', 'b', 'c'], 2000],
   ])('of %j keeps files that it cannot read for %d ms after a power failure', (members, forMs) => {
-    const { world, mend } = unreadableAfterPowerFailure(members);
+    const { world, fix } = unreadableAfterPowerFailure(members);
     world.advance(forMs);
-    mend();
+    fix();
     untilReady(world, members);
     expect(filesAside(world, 'a')).toEqual([]);
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
@@ -234,11 +234,11 @@ describe('a member with damaged files', () => {
     [['a', 'b'], true],
     [['a', 'b', 'c'], false],
   ])('of %j gives them up if that lasts; with accept-loss: %s', (members, acceptsLoss) => {
-    const { world, mend } = unreadableAfterPowerFailure(members);
+    const { world, fix } = unreadableAfterPowerFailure(members);
     world.advance(8000);
     if (acceptsLoss) expect(world.order('b', 'accept-loss')).toBeNull();
     world.until(() => filesAside(world, 'a').length > 0, LIMIT_MS);
-    mend();
+    fix();
     untilReady(world, members);
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
   });
@@ -346,13 +346,13 @@ describe.each(['appenddirname log', 'appendfilename log.aof'])('a new %s', (dire
 test('a member whose log fails to open for a while tries it again, also without a master', () => {
   const world = withKey();
   for (const host of 'abc') world.kill(host);
-  const mend = world.virtualWorld
+  const fix = world.virtualWorld
     .host('b')
     .disk.faults.add({ operation: 'sync', code: 'EIO', path: '.incr.aof' });
   for (const host of 'bc') world.start(host);
   world.advance(4000);
   expect(world.machine('b').member?.report.hasData).toBe(false);
-  mend();
+  fix();
   world.advance(6000);
   expect(call(world, 'c', 'INCR', 'n')).toBe(11);
   expect(filesAside(world, 'b')).toEqual([]);
@@ -361,11 +361,11 @@ test('a member whose log fails to open for a while tries it again, also without 
 test('a member whose whole disk gives I/O errors at its start ends, and keeps its files', () => {
   const world = withKey();
   world.kill('c');
-  const mend = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO' });
+  const fix = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO' });
   world.start('c');
   world.advance(3000);
   expect(world.machine('c').failure?.message).toMatch(/returns I\/O errors/);
-  mend();
+  fix();
   world.start('c');
   untilReady(world, THREE.members);
   expect(filesAside(world, 'c')).toEqual([]);
@@ -383,7 +383,7 @@ describe.each([[[]], [['appendfsync always']]])('a master with a failing disk (%
       world.advance(3000);
       expect([world.isRunning('a'), world.isReady('a')]).toEqual([true, false]);
       expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/a:6379 cannot write to/));
-      made.mend();
+      made.fix();
       world.until(() => world.isReady('a'), LIMIT_MS);
       for (const client of clients)
         expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);

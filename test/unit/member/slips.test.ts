@@ -148,7 +148,7 @@ test.each([6379, 26379])('after SHUTDOWN at port %i the member starts that part 
   expect(call(world, 'c', 'INCR', 'n')).toBe(2);
 });
 
-test('a member whose files are deleted asks for a restart, which mends it', () => {
+test('a member whose files are deleted asks for a restart, which fixes it', () => {
   const world = formed();
   call(world, 'a', 'SET', 'key', 'kept');
   world.virtualWorld.host('a').disk.removeTree(DIRECTORY);

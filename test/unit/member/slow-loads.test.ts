@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
-import { makeIncrementsDear } from '../../support/dear-writes.js';
+import { makeIncrementsSlow } from '../../support/slow-writes.js';
 import { printed } from '../../support/printed-status.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
@@ -12,7 +12,7 @@ const logOf = (world: ServedWorld, host: string): string => world.machine(host).
 
 /** A member of its own, which has started again with these writes in its log. */
 function replaying(...commands: string[][]): ServedWorld {
-  makeIncrementsDear(({ isTrusted }) => isTrusted);
+  makeIncrementsSlow(({ isTrusted }) => isTrusted);
   const world = formed({ members: ['a'] }, new ServedWorld({}, 'notice'));
   for (const command of commands) call(world, 'a', ...command);
   world.kill('a');
@@ -43,7 +43,7 @@ test('a server that freezes during a replay is killed', () => {
 test('a replica is not killed while it applies slow writes of its master', () => {
   const world = formed(THREE, new ServedWorld({}, 'notice'));
   const slow = world.serverOf('c')!.server;
-  makeIncrementsDear(({ server }) => server === slow);
+  makeIncrementsSlow(({ server }) => server === slow);
   call(world, 'a', 'INCRBY', 'counter', '70000');
   world.advance(70_000);
   expect(logOf(world, 'c')).toContain('The server is replaying slow writes');

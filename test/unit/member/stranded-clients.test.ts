@@ -28,7 +28,7 @@ const DEMOTIONS: Record<string, (world: ServedWorld) => unknown> = {
   'a restart of the server': (world) => world.killPart('a', 'server'),
   'a frozen machine': (world) => undoLater(world, world.freeze('a')),
   'a partition': (world) => undoLater(world, world.virtualWorld.network.partition(['a'], ['b', 'c'])),
-  'a full disk': (world) => undoLater(world, MISTAKES['full disk'](world, 'a').mend),
+  'a full disk': (world) => undoLater(world, MISTAKES['full disk'](world, 'a').fix),
   'a switchover that one port misses': (world) => {
     const heal = world.virtualWorld.network.partition(['c'], ['a', 'b']);
     atServer(world, 'a')('FAILOVER', 'TO', 'b', '16379');

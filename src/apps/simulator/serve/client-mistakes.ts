@@ -18,7 +18,7 @@ export interface ClientMistake {
   /** The promise that was broken; null if there is none. */
   readonly findBreach: () => string | null;
   /** The clients leave. */
-  readonly mend: () => void;
+  readonly fix: () => void;
 }
 
 /** @param host the member that the clients use */
@@ -64,11 +64,11 @@ function harmful(words: readonly string[], mostServers: number, cause: string | 
       if (hurt.length > mostServers) return `it has cost the servers of ${hurt.join(', ')}`;
       return outcome === 'STALLED' ? null : `its client has got ${outcome ?? 'no reply'}`;
     };
-    const mend = (): void => {
+    const fix = (): void => {
       connection.close();
       for (const cure of cures) cure();
     };
-    return { cause, isOver: () => outcome !== null, findBreach, mend };
+    return { cause, isOver: () => outcome !== null, findBreach, fix };
   };
 }
 
@@ -91,7 +91,7 @@ function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
     cause: 'maxclients',
     isOver: () => world.serverOf(restarted)?.replication.role?.link.isUp === true,
     findBreach: () => (replies.includes(false) ? null : 'no client was refused'),
-    mend() {
+    fix() {
       for (const connection of connections) connection.close();
       server.config.assign('maxclients', maxclients);
     },

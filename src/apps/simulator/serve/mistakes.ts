@@ -12,7 +12,7 @@ export interface MadeMistake {
   /** The machines outside the group that have been started. */
   readonly outsiders: readonly string[];
   /** The step that the trouble names. */
-  readonly mend: () => void;
+  readonly fix: () => void;
 }
 
 type Make = (world: ServedWorld, victim: string) => MadeMistake;
@@ -51,7 +51,7 @@ export const MISTAKES = {
     return {
       trouble: { hosts: [victim], title: 'A member has the wrong member list' },
       outsiders: [],
-      mend: () => restart({}),
+      fix: () => restart({}),
     };
   },
   'damaged log': damage(DAMAGED_FILES.log),
@@ -62,7 +62,7 @@ export const MISTAKES = {
   'damaged configuration': damage(DAMAGED_FILES.configuration),
   'flipped bit in memory': (world, victim) => {
     divergeAndRepair(world, victim);
-    return { trouble: null, outsiders: [], mend: () => undefined };
+    return { trouble: null, outsiders: [], fix: () => undefined };
   },
   'full disk': failDisk('ENOSPC', ['write']),
   'read-only disk': failDisk('EROFS', ['write', 'rename', 'unlink', 'mkdir']),
@@ -85,13 +85,13 @@ function startCopy(world: ServedWorld, host: string, copy: string, change: Parti
 }
 
 function withOutsiders(world: ServedWorld, hosts: readonly string[], title: string): MadeMistake {
-  const mend = (): void => {
+  const fix = (): void => {
     for (const host of hosts) {
       world.loseDisk(host);
       world.machines.delete(host);
     }
   };
-  return { trouble: { hosts, title }, outsiders: hosts, mend };
+  return { trouble: { hosts, title }, outsiders: hosts, fix };
 }
 
 function damage(pattern: RegExp): Make {
@@ -99,7 +99,7 @@ function damage(pattern: RegExp): Make {
     world.kill(victim);
     damageFiles(world, victim, pattern);
     world.start(victim);
-    return { trouble: null, outsiders: [], mend: () => undefined };
+    return { trouble: null, outsiders: [], fix: () => undefined };
   };
 }
 
@@ -108,6 +108,6 @@ function failDisk(code: string, operations: readonly DiskOperation[]): Make {
     const { faults } = world.virtualWorld.host(victim).disk;
     const removals = operations.map((operation) => faults.add({ operation, code }));
     const trouble = { hosts: [victim], title: 'A member has a full or failing disk' };
-    return { trouble, outsiders: [], mend: () => removals.forEach((remove) => remove()) };
+    return { trouble, outsiders: [], fix: () => removals.forEach((remove) => remove()) };
   };
 }

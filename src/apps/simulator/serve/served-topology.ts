@@ -140,7 +140,7 @@ export class ServedTopology extends MemberTopology {
     const damaged = group.machines.find(
       ({ name, state }) =>
         state === 'empty' &&
-        served.notesOf(name).some((note) => note.startsWith(`${name}:${CLIENT_PORT} has damaged files`)),
+        served.notesOf(name).some((note) => note.startsWith(`${name}:${CLIENT_PORT} has corrupt files`)),
     );
     if (damaged === undefined) return;
     this.orderedMs = scene.nowMs;

@@ -13,7 +13,7 @@ export function failoverSettingsFrom(
   groupSize: number,
 ): Pick<TopologySettings, 'isDurable' | 'isFast'> {
   if (fast === true && engine !== 'vedette')
-    throw new RangeError('--fast needs the programs of Vedette: stock Redis has no such setting');
+    throw new RangeError("--fast needs Vedette's servers: stock Redis has no such setting");
   const isFast = fast ?? false;
   if (durable !== true) return { isFast };
   if (engine !== 'vedette')

@@ -14,7 +14,7 @@ import { RewriteLimit } from './rewrite-limit.js';
  * A short command can take long, and takes as long again at each start. So its time counts as growth of the log: with the default
  * settings 8 s bring a rewrite. A rewrite is several times faster than this rate, so it adds little to those commands.
  */
-const BYTES_PER_DEAR_MS = 8 * 1024;
+const BYTES_PER_SLOW_WRITE_MS = 8 * 1024;
 
 /** The log that is rewritten. */
 export interface RewrittenLog {
@@ -32,9 +32,9 @@ export interface RewrittenLog {
 export class Rewrites {
   private current: Rewrite | null = null;
   private isScheduled = false;
-  /** The time of the dear writes that the base contains, and that the base of the running rewrite will. */
-  private dearMsInBase = 0;
-  private dearMsInRewrite = 0;
+  /** The time of the slow writes that the base contains, and that the base of the running rewrite will. */
+  private slowMsInBase = 0;
+  private slowMsInRewrite = 0;
   private readonly limit: RewriteLimit;
 
   constructor(
@@ -87,7 +87,7 @@ export class Rewrites {
     const { server } = this;
     const mode = this.log.rewriteMode;
     this.isScheduled = false;
-    this.dearMsInRewrite = server.dispatcher.timing.dearWriteMs;
+    this.slowMsInRewrite = server.dispatcher.timing.slowWriteMs;
     server.persistenceStatus.aofRewriteStartedAtMs = server.nowMs;
     const rewrite = new Rewrite(server, this.snapshots, this.directory, mode, this.ownerOf(mode), received);
     this.current = rewrite;
@@ -135,12 +135,13 @@ export class Rewrites {
     if (rewriteMode !== 'continue' || dueAtBytes === 0) return;
     // Under heavy writes, rewrites would otherwise abort every consistency check.
     if (this.snapshots.isFingerprinting) return;
-    const dearMs = this.server.dispatcher.timing.dearWriteMs - this.dearMsInBase;
-    if (sizeBytes + dearMs * BYTES_PER_DEAR_MS < dueAtBytes || this.limit.holds(failures, nowMs)) return;
+    const slowMs = this.server.dispatcher.timing.slowWriteMs - this.slowMsInBase;
+    if (sizeBytes + slowMs * BYTES_PER_SLOW_WRITE_MS < dueAtBytes || this.limit.holds(failures, nowMs))
+      return;
     if (this.server.administration?.defersRewrite?.() === true) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
-    const dear = sizeBytes < dueAtBytes ? ` and ${Math.ceil(dearMs)} ms of slow writes` : '';
-    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${dear}`);
+    const slow = sizeBytes < dueAtBytes ? ` and ${Math.ceil(slowMs)} ms of slow writes` : '';
+    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${slow}`);
     this.begin();
   }
 
@@ -157,7 +158,7 @@ export class Rewrites {
     this.ended();
     status.aofLastRewriteOk = succeeded;
     if (succeeded) {
-      this.dearMsInBase = this.dearMsInRewrite;
+      this.slowMsInBase = this.slowMsInRewrite;
       status.aofRewriteFailuresInARow = 0;
       log.notice('Background AOF rewrite finished successfully');
     } else {

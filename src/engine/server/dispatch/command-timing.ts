@@ -18,8 +18,8 @@ const USUAL_WRITE_MS = 0.02;
 
 export class CommandTiming {
   /** The time that all writes have taken beyond the usual one. A replay of the append-only log takes it again. */
-  dearWriteMs = 0;
-  private dirtyAtDearWrite = 0;
+  slowWriteMs = 0;
+  private dirtyAtSlowWrite = 0;
   /** The end time of the last command, which is the start time of the next one. Valid within one turn. */
   lastTimeMs = 0;
   private runCommand: Command | null = null;
@@ -108,13 +108,13 @@ export class CommandTiming {
     if (this.server.tracksLatency) command.recordLatency(wholeMs / count, count);
     this.server.statistics.commandMilliseconds += elapsedMs;
     if (elapsedMs > count * USUAL_WRITE_MS && command.isWrite)
-      this.addDearWrite(elapsedMs - count * USUAL_WRITE_MS);
+      this.addSlowWrite(elapsedMs - count * USUAL_WRITE_MS);
   }
 
-  private addDearWrite(extraMs: number): void {
+  private addSlowWrite(extraMs: number): void {
     const { dirty } = this.server.keyspace;
     // SORT without STORE, for example, is not logged.
-    if (dirty !== this.dirtyAtDearWrite) this.dearWriteMs += extraMs;
-    this.dirtyAtDearWrite = dirty;
+    if (dirty !== this.dirtyAtSlowWrite) this.slowWriteMs += extraMs;
+    this.dirtyAtSlowWrite = dirty;
   }
 }

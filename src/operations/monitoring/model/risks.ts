@@ -16,7 +16,7 @@ export interface Risk {
   /** A clause that can follow "But". */
   readonly text: string;
   readonly members: readonly Peer[];
-  readonly mend: (shell: Shell) => Step[];
+  readonly fix: (shell: Shell) => Step[];
   readonly causedBy?: readonly Blame[];
 }
 
@@ -29,7 +29,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       title: 'The sentinels would lose the successor',
       text: `most sentinels cannot reach ${winner.address} or authenticate there, and would consider the new master down`,
       members: [winner],
-      mend: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
+      fix: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
       causedBy: [blame(winner)],
     };
   }
@@ -41,7 +41,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       title: 'A durable group has no member to spare',
       text: 'the master reports that the durable group would not survive one more failure',
       members: [master],
-      mend: (shell) => [shell.at(master, 'INFO', 'replication')],
+      fix: (shell) => [shell.at(master, 'INFO', 'replication')],
       causedBy: [
         ...blameFaulty(group.voters.filter(({ isAlive }) => !isAlive)),
         ...group.replicas
@@ -51,13 +51,13 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
     };
   }
   for (const { text, member } of election.delays) {
-    const mend = (shell: Shell): Step[] => [shell.at(member, 'INFO')];
+    const fix = (shell: Shell): Step[] => [shell.at(member, 'INFO')];
     yield {
       code: 'no-successor',
       title: 'The first attempt of a failover may fail',
       text,
       members: [member],
-      mend,
+      fix,
     };
   }
 }
@@ -72,7 +72,7 @@ export function* expiredCertificates(servers: readonly Server[], timeMs: number)
       title: 'Clients cannot connect with TLS',
       text: `the certificate of ${server.address} has expired, so new TLS connections to it fail`,
       members: [server],
-      mend: (shell) => [shell.renew(server, 'tls-cert-file')],
+      fix: (shell) => [shell.renew(server, 'tls-cert-file')],
       causedBy: [{ address: server.address, codes: ['certificate'] }],
     };
   }
@@ -92,13 +92,13 @@ function* risksAt(
       title,
       text: loss,
       members,
-      mend: (shell) => [shell.at(winner, 'INFO', 'replication')],
+      fix: (shell) => [shell.at(winner, 'INFO', 'replication')],
       causedBy: [blame(winner, 'broken-replication')],
     };
   }
   const unfitness = unfitnessOf(winner, master, followers.length);
   if (unfitness !== null) {
-    const { text, mend } = unfitness;
+    const { text, fix } = unfitness;
     const title = 'The successor would not serve as the master does';
     const unfit = replicas.filter(
       (each) => each !== winner && (isGettingData(each) || fileProblem(each) !== null),
@@ -108,7 +108,7 @@ function* risksAt(
       title,
       text,
       members,
-      mend: (shell) => [mend ? shell.set(winner, mend[0], mend[1]) : shell.at(winner, 'INFO')],
+      fix: (shell) => [fix ? shell.set(winner, fix[0], fix[1]) : shell.at(winner, 'INFO')],
       causedBy:
         followers.length < replicasNeededBy(winner) &&
         (unfit.length > 0 || replicas.some(({ isAlive }) => !isAlive))
@@ -116,7 +116,7 @@ function* risksAt(
               ...blameFaulty(replicas),
               ...unfit.map((each) => blame(each, 'broken-replication', 'unwritable-file')),
             ]
-          : [mend ? { ...blame(winner, 'settings-differ'), setting: mend[0] } : blame(winner)],
+          : [fix ? { ...blame(winner, 'settings-differ'), setting: fix[0] } : blame(winner)],
     };
   }
   const users = lockedOutAt(winner, master);
@@ -126,7 +126,7 @@ function* risksAt(
     title: 'Clients could not log in at the successor',
     text: `${winner.address} refuses the login of the user ${listed(users)} with the password that the master accepts`,
     members,
-    mend: (shell) =>
+    fix: (shell) =>
       users.map((user) =>
         user === 'default'
           ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : PASSWORD)

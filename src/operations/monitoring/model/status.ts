@@ -230,7 +230,7 @@ export interface Finding {
   /** The addresses of the members that it concerns. */
   readonly members: readonly string[];
   readonly reason: string;
-  /** Shell commands that mend it. Words in capitals stand for values that only the operator knows. */
+  /** Shell commands that fix it. Words in capitals stand for values that only the operator knows. */
   readonly commands: readonly string[];
 }
 

@@ -122,7 +122,7 @@ function hostLossOf(group: Group): HostLoss | null {
     title: 'A master shares its host with members that its failover needs',
     text: `if the host ${host} failed, ${cause}`,
     members: [master, ...members],
-    mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
+    fix: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
     causedBy: [
       ...blameFaulty(others.filter(({ isAlive }) => !isAlive)),
       ...voters

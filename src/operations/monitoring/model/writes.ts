@@ -83,14 +83,14 @@ export function doubtAboutWrites(master: Server): Doubt | null {
 /** A reason against writes, with the setting that removes it. */
 export interface Unfitness {
   readonly text: string;
-  readonly mend: readonly [setting: string, value: string | number] | null;
+  readonly fix: readonly [setting: string, value: string | number] | null;
 }
 
 /** Why a replica would refuse writes or drop keys as the master. @param followers the replicas that it would have */
 export function unfitnessOf(replica: Server, master: Server, followers: number): Unfitness | null {
-  const refusal = (cause: string, mend: Unfitness['mend'] = null): Unfitness => ({
+  const refusal = (cause: string, fix: Unfitness['fix'] = null): Unfitness => ({
     text: `${replica.address} would refuse writes, because ${cause}`,
-    mend,
+    fix,
   });
   const acknowledgements = acknowledgementsAt(replica);
   if (followers < acknowledgements)
@@ -108,10 +108,10 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
   // A replica ignores its limit. With the master's limit it is a little above it whenever the master evicts.
   if (!isFull(replica) || (canEvict(replica) && usual !== 0 && limit >= usual)) return null;
   const cause = `its data exceed its maxmemory of ${formatBytes(limit)}`;
-  const mend = ['maxmemory', usual > limit ? usual : 0] as const;
+  const fix = ['maxmemory', usual > limit ? usual : 0] as const;
   return canEvict(replica)
-    ? { text: `${replica.address} would evict keys, because ${cause}`, mend }
-    : refusal(cause, mend);
+    ? { text: `${replica.address} would evict keys, because ${cause}`, fix }
+    : refusal(cause, fix);
 }
 
 /** In these states a server replies to the PING of sentinels with an error, whatever their password is. */

@@ -1,7 +1,7 @@
 /** Summarizes and prints the results. A ratio is the stock server's cost divided by ours, so above 1 is better. */
 import { table } from '../../support/harness.mjs';
 
-const DEAREST_COUNT = 5;
+const WORST_COUNT = 5;
 
 /** Jobs are not commands, so they do not count here. Returns null without any command. */
 export function summarize(results) {
@@ -12,13 +12,13 @@ export function summarize(results) {
     caseCount: sorted.length,
     geometricMean: Math.exp(sorted.reduce((sum, { ratio }) => sum + Math.log(ratio), 0) / sorted.length),
     quartiles: [0.25, 0.5, 0.75].map(quantile),
-    dearest: sorted.slice(0, DEAREST_COUNT),
+    worst: sorted.slice(0, WORST_COUNT),
   };
 }
 
 const fixed = (number) => number.toFixed(2);
 const labelOf = ({ name, size }) => (size === 'large' ? `${name}, large` : name);
-const dearestOf = ({ dearest }) => dearest.map((each) => `${labelOf(each)} ${fixed(each.ratio)}`).join('; ');
+const worstOf = ({ worst }) => worst.map((each) => `${labelOf(each)} ${fixed(each.ratio)}`).join('; ');
 
 export function caseLine(result) {
   const [ours, stock] = [result.oursUs, result.stockUs].map((us) => fixed(us).padStart(9));
@@ -29,7 +29,7 @@ export function summaryLines(setup, summary) {
   const { caseCount, geometricMean, quartiles } = summary;
   return [
     `${setup}: geometric mean of ${caseCount} cases ${fixed(geometricMean)}, quartiles ${quartiles.map(fixed).join(' ')}`,
-    `dearest: ${dearestOf(summary)}`,
+    `most expensive: ${worstOf(summary)}`,
   ];
 }
 
@@ -42,7 +42,7 @@ export function markdownOfRuns(runs) {
       cases: summary.caseCount,
       'geometric mean': fixed(summary.geometricMean),
       quartiles: summary.quartiles.map(fixed).join(', '),
-      'the five dearest': dearestOf(summary),
+      'the five most expensive': worstOf(summary),
     }));
   const applications = runs[0].results.flatMap((result, index) => {
     const ratios = Object.fromEntries(runs.map(({ setup, results }) => [setup, fixed(results[index].ratio)]));

@@ -2,8 +2,8 @@
 import { cpuNs, median } from '../../support/harness.mjs';
 
 const MAX_WARM_UP_NS = 3e9;
-const DEAR_WARM_UP_NS = 200e6;
-const DEAR_REQUEST_NS = 50_000;
+const EXPENSIVE_WARM_UP_NS = 200e6;
+const EXPENSIVE_REQUEST_NS = 50_000;
 /** The warm-up ends after this many rounds in a row that were not clearly cheaper than the best one before. */
 const STEADY_ROUNDS = 2;
 const CLEARLY_CHEAPER = 0.93;
@@ -19,16 +19,20 @@ export async function cpuNsOf(server, work) {
 /**
  * @param work `round(count)` returns `{ oursNs, stockNs, effortNs }`, where the effort includes unmeasured steps.
  *   A round has between `minCount` and `maxCount` requests, as many as take about `roundMs`. The warm-up has at least
- *   `warmUpCount` requests, unless they are dear.
+ *   `warmUpCount` requests, unless they are expensive.
  * @returns the medians of the microseconds per request, and of their ratio
  */
 export async function measureInRounds(work, { rounds, roundMs }) {
   const { round, minCount, maxCount, warmUpCount } = work;
   let count = minCount;
   let [bestNs, bestStockNs, steadyRounds, sent, spentNs] = [Infinity, Infinity, 0, 0, 0];
-  // A dear request spends its time in loops, which V8 compiles after few requests.
-  const isDear = () => minCount < maxCount && spentNs > DEAR_WARM_UP_NS && bestStockNs > DEAR_REQUEST_NS;
-  while ((steadyRounds < STEADY_ROUNDS || (sent < warmUpCount && !isDear())) && spentNs < MAX_WARM_UP_NS) {
+  // An expensive request spends its time in loops, which V8 compiles after few requests.
+  const isExpensive = () =>
+    minCount < maxCount && spentNs > EXPENSIVE_WARM_UP_NS && bestStockNs > EXPENSIVE_REQUEST_NS;
+  while (
+    (steadyRounds < STEADY_ROUNDS || (sent < warmUpCount && !isExpensive())) &&
+    spentNs < MAX_WARM_UP_NS
+  ) {
     const { oursNs, stockNs, effortNs } = await round(count);
     sent += count;
     spentNs += effortNs;

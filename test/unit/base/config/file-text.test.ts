@@ -23,7 +23,7 @@ describe('the text of a file', () => {
   });
 
   it('zero bytes are refused', () => {
-    const damaged = { refusal: 'is damaged: it contains zero bytes' };
+    const damaged = { refusal: 'is corrupt: it contains zero bytes' };
     expect(textOfFile(Buffer.alloc(100))).toEqual(damaged);
     expect(textOfFile(Buffer.from('port 7000\n\0\0\0'))).toEqual(damaged);
   });

@@ -1,4 +1,4 @@
-/** The faults of Redis 7.2 that Redis 8.8 and Valkey 9.1 have mended, where the differential tests do not reach them. */
+/** The faults of Redis 7.2 that Redis 8.8 and Valkey 9.1 have fixed, where the differential tests do not reach them. */
 import { describe, expect, it } from 'vitest';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { startPair } from '../../../support/replication-world.js';

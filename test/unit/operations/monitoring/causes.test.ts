@@ -122,7 +122,7 @@ describe('vedette serve', () => {
     for (const host of ['a', 'b', 'c']) world.start(host);
     world.advance(15_000);
     const status = await statusAt(world, 'c');
-    expect(status.causes[0]!.title).toBe('A member has damaged files');
+    expect(status.causes[0]!.title).toBe('A member has corrupt files');
     expect(flat(status)).not.toMatch(/accept-loss|has taken over|(\\x00){5}/);
   });
 

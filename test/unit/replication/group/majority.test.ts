@@ -67,11 +67,11 @@ describe('while the missing servers stay away, the group serves with each acknow
 describe('the group waits for the copy that has the last writes, and loses none, if', () => {
   test('two fail together, and one returns from a power failure', () => {
     const group = new BareGroup();
-    const mend = group.cut('c', 'a');
+    const fix = group.cut('c', 'a');
     group.write();
     group.each('a', 'kill');
     restarts('lose power', 'b')(group);
-    mend();
+    fix();
     expect(group.takesWrite(SERVING_MS)).toBe(false);
     group.each('a', 'start');
     group.write();

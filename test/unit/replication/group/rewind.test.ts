@@ -71,11 +71,11 @@ describe('a replaced master that runs', () => {
       const group = partedGroup();
       group.part(command)();
       group.until(() => group.rewinds > 0);
-      const mend = group
+      const fix = group
         .member('a')
         .host.disk.faults.add({ operation: 'write', code: 'EIO', path: '.incr.aof' });
       group.until(() => group.stage === 'idle');
-      mend();
+      fix();
       expect(group.awaitReturn()).toBeNull();
       group.each('a', 'kill');
       group.each('a', 'start');

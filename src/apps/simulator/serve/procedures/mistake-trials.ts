@@ -1,4 +1,4 @@
-/** A mistake of an operator or of a client is made, checked and mended while another client writes. */
+/** A mistake of an operator or of a client is made, checked and fixed while another client writes. */
 import { between, oneOf } from '../../plan/draw.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../mistakes.js';
@@ -11,7 +11,7 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
   const client = steps.client(`beside ${victim}`, () => roster.members.filter((host) => host !== victim));
   world.advance(between(random, 100, 1000));
   scene.troubledMachines.add(victim);
-  const { trouble, outsiders, mend } = MISTAKES[name](world, victim);
+  const { trouble, outsiders, fix } = MISTAKES[name](world, victim);
   if (trouble === null) scene.emit('files-lost', victim, 'all');
   const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
   if (world.holdsWithin(() => outsiders.some(hasParts), MISTAKE_MS)) {
@@ -28,7 +28,7 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
     )
   )
     return false;
-  mend();
+  fix();
   if (!steps.expect('liveness', () => world.isReady(victim), `${victim} is not ready after the ${name}`))
     return false;
   scene.troubledMachines.delete(victim);
@@ -46,11 +46,11 @@ export function makeClientMistake(steps: Steps, name: ClientMistakeName): boolea
   if (!steps.expect('liveness', () => client.acknowledged.size > 0, 'a new client cannot write'))
     return false;
   world.advance(between(random, 0, 1000));
-  const { isOver, findBreach, mend } = CLIENT_MISTAKES[name](world, host);
+  const { isOver, findBreach, fix } = CLIENT_MISTAKES[name](world, host);
   if (!steps.expect('own-client', isOver, `the ${name} at ${host} has no end`)) return false;
   const breach = findBreach();
   if (breach !== null) scene.violate('own-client', `the ${name} at ${host}: ${breach}`);
-  mend();
+  fix();
   const written = client.acknowledged.size;
   const isInOrder = (each: string): boolean =>
     world.isReady(each) && world.machine(each).member?.report.stall?.outcome !== 'running';

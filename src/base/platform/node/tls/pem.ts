@@ -52,7 +52,7 @@ function blocksOf(part: TlsSettingsPart, pem: Buffer): Block[] {
       const isCutOff = index === lines.length - 1 && line !== '' && '-----BEGIN'.startsWith(line);
       if (label !== undefined) open = { label, firstLine: index + 1, lines: [line] };
       else if (isCutOff || BROKEN_BOUNDARY.test(line))
-        throw damage(`line ${index + 1} belongs to a damaged certificate`);
+        throw damage(`line ${index + 1} belongs to a corrupt certificate`);
       continue;
     }
     open.lines.push(line);

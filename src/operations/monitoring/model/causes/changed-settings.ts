@@ -1,4 +1,4 @@
-/** A setting that was changed, or has to change, for a whole group of `vedette serve` is one cause, and no member's file or restart mends it. Pure. */
+/** A setting that was changed, or has to change, for a whole group of `vedette serve` is one cause, and no member's file or restart fixes it. Pure. */
 import { allServers, type Scene } from '../findings/rule.js';
 import { advice, type Step } from '../findings/shell.js';
 import type { ServedMembers } from '../served-members.js';
@@ -40,7 +40,7 @@ function sets(step: Step, name: string): boolean {
   return step.kind === 'advice' && step.setting === name;
 }
 
-/** Replaces the drafts that a setting mends by one cause. */
+/** Replaces the drafts that a setting fixes by one cause. */
 function joinedInto(cause: Draft, name: string, drafts: readonly Draft[]): Draft[] {
   // A member derives its backlog from maxmemory.
   const effects = drafts.filter(

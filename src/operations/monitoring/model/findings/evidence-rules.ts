@@ -29,7 +29,7 @@ const RIGHTS_OF_THIS_PROGRAM = [
 const RIGHTS_OF_SENTINELS = ['+info', '+multi', '+exec', '+slaveof', '+config|rewrite', '+client|kill'];
 
 function* risks({ groups, shell }: Scene): Iterable<Observation> {
-  for (const { code, title, text, members, mend, causedBy } of groups.flatMap((group) => group.risks)) {
+  for (const { code, title, text, members, fix, causedBy } of groups.flatMap((group) => group.risks)) {
     const reason = `The cause: ${text}.`;
     yield {
       code,
@@ -37,7 +37,7 @@ function* risks({ groups, shell }: Scene): Iterable<Observation> {
       title,
       members: addressesOf(members),
       reason,
-      commands: mend(shell),
+      commands: fix(shell),
       causedBy,
     };
   }

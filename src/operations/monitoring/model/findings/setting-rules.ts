@@ -87,14 +87,14 @@ function* passwordsDiffer({ groups, shell }: Scene): Iterable<Observation> {
     const servers = serversOf(group);
     const password = commonest(servers.flatMap((server) => settingOf(server, 'requirepass') ?? []));
     if (password === undefined) continue;
-    const mend = (server: Peer, name: string): Step =>
+    const fix = (server: Peer, name: string): Step =>
       shell.set(server, name, password === '' ? '' : PASSWORD);
     for (const server of servers) {
       const members = [server.address];
       if ((settingOf(server, 'requirepass') ?? password) !== password) {
         const reason =
           'Its requirepass is not that of the other servers, so clients fail when it is the master.';
-        yield { ...common, members, reason, commands: [mend(server, 'requirepass')], setting: 'requirepass' };
+        yield { ...common, members, reason, commands: [fix(server, 'requirepass')], setting: 'requirepass' };
       }
       // With a user of its own, replication has a password that no setting shows.
       const usesDefaultUser =
@@ -102,7 +102,7 @@ function* passwordsDiffer({ groups, shell }: Scene): Iterable<Observation> {
       if (usesDefaultUser && (settingOf(server, 'masterauth') ?? password) !== password) {
         const reason =
           'Its masterauth is not the password of the other servers, so it cannot follow a new master.';
-        yield { ...common, members, reason, commands: [mend(server, 'masterauth')], setting: 'masterauth' };
+        yield { ...common, members, reason, commands: [fix(server, 'masterauth')], setting: 'masterauth' };
       }
     }
   }

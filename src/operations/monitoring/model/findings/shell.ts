@@ -1,5 +1,5 @@
 /**
- * Writes the steps that mend findings. A step is a command that is safe to paste, because words from members are quoted. If only
+ * Writes the steps that fix findings. A step is a command that is safe to paste, because words from members are quoted. If only
  * the operator knows a part of the command, the step is a sentence. Pure.
  */
 import { partsOf } from '../../reading/member-text.js';
@@ -69,7 +69,7 @@ export class Shell {
     );
   }
 
-  /** Sends a command that changes a member. `vedette serve` would undo it, and mends its parts when it starts. */
+  /** Sends a command that changes a member. `vedette serve` would undo it, and fixes its parts when it starts. */
   change(member: Peer, ...words: Words): Step {
     return this.isServed
       ? advice(`Restart the member ${member.address}, which then reconfigures its components.`)

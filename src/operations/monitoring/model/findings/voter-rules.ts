@@ -58,7 +58,7 @@ function absentSentinels({ name, master, voters, votes }: Scene['groups'][number
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
   const { host, port } = partsOf(master.address);
   const quorum = majorityOf(votes.known);
-  const mend = (voter: Peer): Step => {
+  const fix = (voter: Peer): Step => {
     if (!voter.isAlive) return shell.start(voter, 'sentinel');
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
     return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
@@ -72,7 +72,7 @@ function absentSentinels({ name, master, voters, votes }: Scene['groups'][number
     causes:
       absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
     commands: [
-      ...absent.map(mend),
+      ...absent.map(fix),
       ...demanding.flatMap((voter) =>
         mayMissOthers
           ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]

@@ -1,12 +1,12 @@
 /** Writes that are short in the log, and take long. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
-import { makeIncrementsDear } from '../../../../support/dear-writes.js';
+import { makeIncrementsSlow } from '../../../../support/slow-writes.js';
 import { LoggedServer } from '../../../../support/logged-server.js';
 import { ReplicationWorld } from '../../../../support/replication-world.js';
 
-test('each eight seconds of dear writes bring a rewrite at the master and at its replica', () => {
-  makeIncrementsDear();
+test('each eight seconds of slow writes bring a rewrite at the master and at its replica', () => {
+  makeIncrementsSlow();
   const world = new ReplicationWorld();
   const [master, replica] = ['master', 'replica'].map((name) =>
     world.start(name, { appendonly: 'yes' }).load(),
@@ -31,7 +31,7 @@ test('a slow replay tells its progress, and is followed by a rewrite', () => {
   first.call('SET', 'quick', 'x'.repeat(100_000));
   for (let i = 0; i < 300; i++) first.call('INCRBY', 'counter', 100);
   first.process.kill();
-  makeIncrementsDear();
+  makeIncrementsSlow();
   const second = new LoggedServer(world);
   second.persistence.loadAtStart((problem) => expect(problem).toBeNull());
   world.advance(15_500);
