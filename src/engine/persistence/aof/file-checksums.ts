@@ -27,6 +27,10 @@ export function hasChecksum(annotation: string, checksum: number): boolean {
   return annotation.endsWith(formatChecksum(checksum));
 }
 
+export function mayContainChecksum(bytes: Buffer): boolean {
+  return bytes.includes(`\n${PREFIX}`) || bytes.includes('\n#REPL:');
+}
+
 export class FileChecksums {
   /** The end of the first wrong checksum after {@link verifiedBytes}. */
   private mismatchEnd: number | null = null;

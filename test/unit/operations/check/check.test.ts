@@ -1,5 +1,7 @@
 /** vedette-check-rdb and vedette-check-aof: their reports about files, and how they truncate them. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { EMPTY_CHECKSUM, extendChecksum } from '../../../../src/engine/persistence/aof/checksum.js';
+import { checksumLine } from '../../../../src/engine/persistence/aof/file-checksums.js';
 import { runCheckAof, runCheckRdb } from '../../../../src/operations/check/program.js';
 import type { LineSource, Terminal } from '../../../../src/base/platform/terminal.js';
 import {
@@ -148,6 +150,22 @@ describe('vedette-check-aof', () => {
     put('a.1.incr.aof', `*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$910\r\n${'x'.repeat(110)}\r\n`, set('a', '1'));
     expect(await run(runCheckAof, MANIFEST)).toBe(1);
     expect(output).toContain('The length $910 in this command is corrupt. With $110 further writes follow.');
+  });
+
+  it.each(['99999', '100000110'])('a checksum reveals the corrupt length %s', async (wrong) => {
+    const intact = Buffer.concat([set('b', 'line\r\n*'.padEnd(110, 'x')), set('a', '1')]);
+    const corrupt = intact.latin1Slice().replace('$110', () => `$${wrong}`);
+    put('a.1.incr.aof', corrupt, checksumLine(extendChecksum(EMPTY_CHECKSUM, intact)));
+    expect(await run(runCheckAof, MANIFEST)).toBe(1);
+    expect(output).toContain(`The length $${wrong} in this command is corrupt. With $110 further`);
+  });
+
+  it('a truncated value that holds another AOF is not taken for a corrupt length', async () => {
+    const inner = Buffer.concat([set('a', '1'), set('b', '2')]);
+    const value = Buffer.concat([inner, checksumLine(extendChecksum(EMPTY_CHECKSUM, inner))]).latin1Slice();
+    put('a.1.incr.aof', `*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$5555\r\n${value}`);
+    expect(await run(runCheckAof, MANIFEST)).toBe(1);
+    expect(output).toContain('Expected to read 5557 bytes');
   });
 
   it('vedette-check-aof reports the offset of an error, and truncates the file only with --fix and a confirmation', async () => {
