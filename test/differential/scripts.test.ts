@@ -69,6 +69,14 @@ describe.each(ORACLES)('Vedette and %s', (oracle) => {
     expectSame(oracle, `EVAL ${source}`, ...(await both(source)));
   });
 
+  test.each(['{[1700000000000] = 1}', '{[2^31] = 1}', '{[2^31 - 1] = 1}'])(
+    'cjson treats the large key of %s alike',
+    async (table) => {
+      const source = `local isEncoded, text = pcall(cjson.encode, ${table}) return isEncoded and text`;
+      expectSame(oracle, `EVAL ${source}`, ...(await both(source)));
+    },
+  );
+
   test(`both servers give the same result for ${GENERATED} generated expressions`, async () => {
     const generator = new ExpressionGenerator(SEED);
     for (let i = 0; i < GENERATED; i++) {

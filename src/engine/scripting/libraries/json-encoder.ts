@@ -15,6 +15,8 @@ const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
 /** For a longer string a search and a copy in C++ are faster than a loop. */
 const SHORT_STRING_BYTES = 48;
 const LONGEST_ESCAPE_BYTES = 6;
+/** Redis keeps an array index in an `int`, so a table with a larger key, such as a time in milliseconds, becomes an object. */
+const LARGEST_INDEX = 2 ** 31 - 1;
 const ESCAPED_AT_ONCE = 1024;
 const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
   '\b': '\\b',
@@ -109,7 +111,7 @@ export class JsonEncoder {
     let count = 0;
     for (let at = table.nextOccupied(0); at !== -1; at = table.nextOccupied(at + 1)) {
       const key = table.keyAt(at);
-      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return -1;
+      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1 || key > LARGEST_INDEX) return -1;
       max = Math.max(max, key);
       count++;
     }
