@@ -1,8 +1,8 @@
 /**
  * Compares three machines with `--shards` to an unsharded group, whose count is 0: the idle cost of a machine, the CPU time of a request
- * in each process, the master's CPU time for a BullMQ job through the proxy and directly, and the pause when a machine loses power.
+ * in each process, the master's CPU time for a BullMQ job through the proxy and directly, and the pause when a machine loses power or its member gets SIGTERM.
  *
- *   unshare --net npm run bench -- shards [--shards 0,1,2,4] [--parts idle,requests,bullmq,loss] [--rounds 5] [--requests 50000]
+ *   unshare --net npm run bench -- shards [--shards 0,1,2,4] [--parts idle,requests,bullmq,loss,stop] [--rounds 5] [--requests 50000]
  *     [--jobs 2000] [--idle-seconds 30] [--port 12500]
  */
 import { rmSync } from 'node:fs';
@@ -33,7 +33,13 @@ const REST_MS = 12_000;
 const COUNTERS = 16;
 /** These fill BullMQ's stream of events, and let V8 compile both paths. */
 const WARM_UP_JOBS = 8000;
-const PARTS = { idle, requests, bullmq, loss };
+const PARTS = {
+  idle,
+  requests,
+  bullmq,
+  loss: (group) => pauses(group, cutPower),
+  stop: (group) => pauses(group, terminate),
+};
 const options = readOptions({
   shards: [0, 1, 2, 4],
   parts: Object.keys(PARTS),
@@ -171,11 +177,23 @@ async function bullmq(group) {
   ];
 }
 
-async function loss(group) {
+async function cutPower(members, number) {
+  const reconnect = members.cutOff(number);
+  for (const pid of members.pidsOf(number)) process.kill(pid, 'SIGKILL');
+  await Promise.all([members.members.get(number).exit, sleep(REST_MS / 3)]);
+  reconnect();
+}
+
+async function terminate(members, number) {
+  await members.stop(number, 'SIGTERM');
+  await sleep(REST_MS / 3);
+}
+
+async function pauses(group, end) {
   const rows = [];
   for (const hasAllMasters of group.shardCount > 1 ? [false, true] : [false]) {
     const trials = [];
-    while (trials.length < options.rounds) trials.push(await loseMachine(group, hasAllMasters));
+    while (trials.length < options.rounds) trials.push(await loseMachine(group, hasAllMasters, end));
     rows.push({
       'masters lost': median(trials, ({ masters }) => masters),
       'median pause ms': Math.round(median(trials, ({ pauseMs }) => pauseMs)),
@@ -186,8 +204,8 @@ async function loss(group) {
   return rows;
 }
 
-/** Cuts off and kills the machine with the most masters, while clients without retries count at another one. */
-async function loseMachine(group, hasAllMasters) {
+/** Ends the machine with the most masters, while clients without retries count at another one. */
+async function loseMachine(group, hasAllMasters, end) {
   const { members } = group;
   await sleep(REST_MS);
   let servers = await group.servers();
@@ -207,9 +225,9 @@ async function loseMachine(group, hasAllMasters) {
   const result = { masters, pauseMs: 0, wrong: 0 };
   const clients = Array.from({ length: COUNTERS }, () => connect(group.proxyOf(other)));
   const counts = await Promise.all(clients.map((client, index) => client.incr(`counter:${index}`)));
-  let endMs = Infinity;
+  let isOver = false;
   const counting = clients.map(async (client, index) => {
-    while (performance.now() < endMs && client.status !== 'end') {
+    while (!isOver && client.status !== 'end') {
       const sentMs = performance.now();
       const reply = await client.incr(`counter:${index}`).catch(() => null);
       result.pauseMs = Math.max(result.pauseMs, performance.now() - sentMs);
@@ -220,11 +238,9 @@ async function loseMachine(group, hasAllMasters) {
     client.disconnect();
   });
   await sleep(500);
-  const reconnect = members.cutOff(lost);
-  for (const pid of members.pidsOf(lost)) process.kill(pid, 'SIGKILL');
-  endMs = performance.now() + REST_MS / 3;
-  await Promise.all([...counting, members.members.get(lost).exit]);
-  reconnect();
+  await end(members, lost);
+  isOver = true;
+  await Promise.all(counting);
   await group.start(lost);
   return result;
 }
