@@ -16,7 +16,23 @@ export const takeoverShape = v.object({
 
 export type Takeover = v.InferOutput<typeof takeoverShape>;
 
+/** The first candidate loses if it lacks the last writes, but has already stopped the master. So the next one campaigns as soon as its promise allows. */
 export function takeOver(
+  server: Server,
+  replication: Replication,
+  cluster: Cluster | null,
+  takeover: Takeover,
+): void {
+  const waitMs = CANDIDATE_MS - replication.group.promisedOtherForMs;
+  if (waitMs <= 0) return campaign(server, replication, cluster, takeover);
+  // A timer may fire up to a millisecond early.
+  server.platform.timers.after(waitMs + 1, () => {
+    server.beginTurn();
+    campaign(server, replication, cluster, takeover);
+  });
+}
+
+function campaign(
   server: Server,
   replication: Replication,
   cluster: Cluster | null,
