@@ -8,7 +8,7 @@ import { signOfMessage, signsBetween, stepOf } from '../../../../src/operations/
 const REPLICA = 'slave b:2 b 2 @ m a 1';
 
 test.each([
-  ['+sdown', 'master m a 1', 'suspected', 'a:1', 'the master is suspected to be down'],
+  ['+sdown', 'master m a 1', 'suspected', 'a:1', 'the master does not answer'],
   ['+sdown', REPLICA, 'suspected', '', 'b:2 does not answer'],
   ['+promoted-slave', REPLICA, 'promoted', 'a:1', 'b:2 is a master'],
   ['+switch-master', 'm a 1 ::1 2', 'switched', 'a:1', 'announces the master [::1]:2'],

@@ -186,10 +186,10 @@ describe.each<[string, (pem: string) => string, RegExp]>([
     (pem) => pem.split('\n').toSpliced(2, 1).join('\n'),
     /certificate at line \d+ cannot be read/,
   ],
-  ['has lost its first line', (pem) => pem.slice(pem.indexOf('\n') + 1), /line \d+ belongs to a damaged/],
+  ['has lost its first line', (pem) => pem.slice(pem.indexOf('\n') + 1), /line \d+ belongs to a corrupt/],
   ['has lost its last line', (pem) => pem.slice(0, pem.indexOf('-----END')), /line \d+ does not fit/],
   ['has lost its line end', (pem) => pem.trimEnd(), /line \d+ does not fit/],
-  ['is indented', (pem) => pem.replaceAll(/^(?=.)/gm, '  '), /line \d+ belongs to a damaged/],
+  ['is indented', (pem) => pem.replaceAll(/^(?=.)/gm, '  '), /line \d+ belongs to a corrupt/],
   ['has zeros in it', (pem) => `${pem.slice(0, 100)}\0\0\0\0${pem.slice(104)}`, /line \d+ does not fit/],
 ])('a file whose second certificate %s', (_damage, damage, reason) => {
   test.each(['tls-ca-cert-file', 'tls-cert-file'] as const)('is refused as %s, at any time', (directive) => {
