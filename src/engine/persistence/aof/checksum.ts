@@ -55,6 +55,19 @@ function extendByTables(checksum: number, bytes: Buffer, start: number, end: num
   return ~crc;
 }
 
+/** The checksum before these bytes, given the one after them: the inverse of {@link extendChecksum}. */
+export function rewindChecksum(checksum: number, bytes: Buffer): number {
+  // The high bytes of the table's entries all differ, so the state reveals the entry of the last step.
+  const indexByHighByte = new Uint8Array(256);
+  for (let index = 0; index < 256; index++) indexByHighByte[TABLES[index] >>> 24] = index;
+  let crc = ~checksum;
+  for (let at = bytes.length - 1; at >= 0; at--) {
+    const index = indexByHighByte[crc >>> 24];
+    crc = ((crc ^ TABLES[index]) << 8) | (index ^ bytes[at]);
+  }
+  return ~crc;
+}
+
 /** Writes eight hexadecimal digits. Returns the position after them. */
 export function writeChecksum(target: Buffer, start: number, checksum: number): number {
   for (let i = 0; i < DIGITS; i++)

@@ -11,6 +11,12 @@ import { formatChecksum, writeChecksum } from './checksum.js';
 export const CHECKSUM_LINE_BYTES = 15;
 const PREFIX = '#CRC:';
 const WITH_CHECKSUM = /^#(?:CRC|REPL:(?:\+|\w{40}:)\d+:\d+):[0-9a-f]{8}$/;
+const LONGEST_LINE_BYTES = 128;
+
+export interface ChecksumLine {
+  readonly start: number;
+  readonly checksum: number;
+}
 
 /** Returns the position after the line. */
 export function writeChecksumLine(target: Buffer, start: number, checksum: number): number {
@@ -27,8 +33,15 @@ export function hasChecksum(annotation: string, checksum: number): boolean {
   return annotation.endsWith(formatChecksum(checksum));
 }
 
-export function mayContainChecksum(bytes: Buffer): boolean {
-  return bytes.includes(`\n${PREFIX}`) || bytes.includes('\n#REPL:');
+/** The lines that have the form of a checksum, in bytes that cannot be parsed. They may be part of a value. */
+export function* checksumLinesIn(bytes: Buffer): Generator<ChecksumLine> {
+  for (let at = bytes.indexOf('\n#'); at >= 0; at = bytes.indexOf('\n#', at + 1)) {
+    const start = at + 1;
+    const [line] = bytes
+      .latin1Slice(start, Math.min(start + LONGEST_LINE_BYTES, bytes.length))
+      .split('\r', 1);
+    if (WITH_CHECKSUM.test(line)) yield { start, checksum: Number.parseInt(line.slice(-8), 16) | 0 };
+  }
 }
 
 export class FileChecksums {

@@ -2,15 +2,14 @@
  * Tells a file that ends inside a string from one in which the string's length is corrupt. Both look the same
  * at first, but truncating the second would delete all later writes.
  */
+import { extendChecksum, rewindChecksum } from './checksum.js';
 import { CommandReader, type UnfinishedString } from './command-reader.js';
-import { hasChecksum, mayContainChecksum } from './file-checksums.js';
+import { type ChecksumLine, checksumLinesIn, hasChecksum } from './file-checksums.js';
 
 const BLOCK_BYTES = 1024 * 1024;
 const CR = 13;
 const LF = 10;
 const ITEM_STARTS = [...Buffer.from('$*#')];
-/** Each attempt may read the rest of the file. */
-const MOST_LINE_ENDS = 32;
 
 /** Describes the corruption; null if the file only ends early. */
 export function describeWrongLength(unfinished: UnfinishedString | null): string | null {
@@ -23,10 +22,13 @@ export function describeWrongLength(unfinished: UnfinishedString | null): string
 /** The length that makes the rest of the file valid; null if there is none. */
 function trueLengthOf(unfinished: UnfinishedString): number | null {
   for (const length of lengthsWithAnotherDigit(unfinished))
-    if (evidenceFor(length, unfinished) !== null) return length;
+    if (isValidWith(length, unfinished)) return length;
   // A value may itself hold commands, so only a checksum can confirm a length that is not even similar.
-  for (const length of lengthsBeforeChecksum(unfinished.rest))
-    if (evidenceFor(length, unfinished) === 'checksum') return length;
+  // The first one may be part of the value, and the last one may cover a second corruption.
+  for (const line of firstAndLastOf(checksumLinesIn(unfinished.rest))) {
+    const length = lengthByChecksum(line, unfinished);
+    if (length !== null) return length;
+  }
   return null;
 }
 
@@ -40,24 +42,31 @@ function* lengthsWithAnotherDigit({ length: stated, rest }: UnfinishedString): G
   }
 }
 
-/** The first line ends that an argument, a command or an annotation follows. There are none without a checksum in `rest`. */
-function* lengthsBeforeChecksum(rest: Buffer): Generator<number> {
-  if (!mayContainChecksum(rest)) return;
-  let count = 0;
-  for (let at = rest.indexOf(CR); at >= 0 && count < MOST_LINE_ENDS; at = rest.indexOf(CR, at + 1)) {
+function firstAndLastOf(lines: Iterable<ChecksumLine>): ChecksumLine[] {
+  const found: ChecksumLine[] = [];
+  for (const line of lines) found[Math.min(found.length, 1)] = line;
+  return found;
+}
+
+/** The length with which this checksum is correct. Rewinding it to the header makes each attempt cheap, so every line end is tried. */
+function lengthByChecksum(line: ChecksumLine, { checksum, before, rest }: UnfinishedString): number | null {
+  const beforeHeader = extendChecksum(checksum, before);
+  const afterHeader = rewindChecksum(line.checksum, rest.subarray(0, line.start));
+  for (let at = rest.indexOf(CR); at >= 0 && at < line.start; at = rest.indexOf(CR, at + 1)) {
     if (rest[at + 1] !== LF || !ITEM_STARTS.includes(rest[at + 2])) continue;
-    count++;
-    yield at;
+    if (extendChecksum(beforeHeader, headerOf(at)) === afterHeader) return at;
   }
+  return null;
+}
+
+function headerOf(length: number): Buffer {
+  return Buffer.from(`$${length}\r\n`);
 }
 
 /** With this length the file has a correct checksum, or at least whole commands up to the very end. */
-function evidenceFor(
-  length: number,
-  { checksum, before, rest }: UnfinishedString,
-): 'checksum' | 'commands' | null {
+function isValidWith(length: number, { checksum, before, rest }: UnfinishedString): boolean {
   const reader = new CommandReader(0, checksum);
-  reader.feed(Buffer.concat([before, Buffer.from(`$${length}\r\n`)]));
+  reader.feed(Buffer.concat([before, headerOf(length)]));
   let commands = 0;
   for (let at = 0; at < rest.length; at += BLOCK_BYTES) {
     reader.feed(rest.subarray(at, at + BLOCK_BYTES));
@@ -65,10 +74,10 @@ function evidenceFor(
       const start = reader.wholeBytes;
       const found = reader.next();
       if (found === 'more') break;
-      if (found === 'malformed') return null;
+      if (found === 'malformed') return false;
       if (found === 'command') commands++;
-      else if (hasChecksum(reader.annotation, reader.checksumAt(start))) return 'checksum';
+      else if (hasChecksum(reader.annotation, reader.checksumAt(start))) return true;
     }
   }
-  return commands > 1 && !reader.isInsideItem ? 'commands' : null;
+  return commands > 1 && !reader.isInsideItem;
 }

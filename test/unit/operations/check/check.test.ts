@@ -160,6 +160,15 @@ describe('vedette-check-aof', () => {
     expect(output).toContain(`The length $${wrong} in this command is corrupt. With $110 further`);
   });
 
+  it('a checksum reveals the corrupt length of a value with many commands and checksums in it', async () => {
+    const value = Buffer.concat(Array(500).fill(Buffer.concat([set('a', '1'), checksumLine(7)])));
+    const intact = Buffer.concat([set('b', value.latin1Slice()), set('a', '1')]);
+    const corrupt = intact.latin1Slice().replace(`$${value.length}`, () => '$7654321');
+    put('a.1.incr.aof', corrupt, checksumLine(extendChecksum(EMPTY_CHECKSUM, intact)), '*3\r\n$3\r\nSE');
+    expect(await run(runCheckAof, MANIFEST)).toBe(1);
+    expect(output).toContain(`The length $7654321 in this command is corrupt. With $${value.length} further`);
+  });
+
   it('a truncated value that holds another AOF is not taken for a corrupt length', async () => {
     const inner = Buffer.concat([set('a', '1'), set('b', '2')]);
     const value = Buffer.concat([inner, checksumLine(extendChecksum(EMPTY_CHECKSUM, inner))]).latin1Slice();
