@@ -78,8 +78,12 @@ export function routesOf(
 /** Selects the data servers of one member by their addresses, or all instances if none is named. */
 function serversOf(status: Status, member: string | null): (address: string) => boolean {
   if (member === null) return () => true;
+  const onMachine = (status.served ?? []).flatMap(({ machine, addresses }) =>
+    machine === member ? addresses : [],
+  );
   const own = status.members.filter(
-    ({ address, role }) => role !== 'sentinel' && nameOfServer(status, address) === member,
+    ({ address, role }) =>
+      role !== 'sentinel' && (onMachine.includes(address) || nameOfServer(status, address) === member),
   );
   return (address) => own.some((server) => server.address === address);
 }
