@@ -1,5 +1,5 @@
 /** `--proxy-only --port 7000` with members that are listed without a port. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { MemberPortSearch } from '../../../src/apps/vedette/serve/member-port-search.js';
 import { createLogger } from '../../../src/base/log/logger.js';
@@ -15,12 +15,13 @@ function startProxy(world: ServedWorld, host: string, lists: readonly string[][]
   const front = world.startFront(host, { members: lists[0], isCluster });
   const platform = world.virtualWorld.createProcess(`search-${host}`, { host: 'shared-disk' });
   const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
+  const notice = vi.spyOn(log, 'notice');
   const machine = { platform, network: platform.network, logOf: () => log };
   const access = { list, bindHost: '', passwords: () => [PASSWORD], listenTls: null };
   new MemberPortSearch(machine, access, fallback, '/proxy', (found) => front.useList(found)).start();
   world.advance(100);
   const address = { host: world.virtualWorld.host(host).address, port: 6379 };
-  return { front, connect: (name: string) => new VirtualClient(world.parts, name, address) };
+  return { front, notice, connect: (name: string) => new VirtualClient(world.parts, name, address) };
 }
 
 test.each([
@@ -33,6 +34,13 @@ test.each([
   client.send(LOGIN, 'INCR n');
   formed({ members, isCluster }, world);
   expect(client.take(2)[1]).toBe(1);
+});
+
+test('without any member the log names both ports, once', () => {
+  const world = new ServedWorld();
+  const { notice } = startProxy(world, 'front', [['front:7001'], ['front']]);
+  world.advance(20_000);
+  expect(notice.mock.calls).toEqual([[expect.stringContaining('at front:7001 or on port 6379')]]);
 });
 
 test("the group on the proxy's port wins, also if it starts late or is down at the next start", () => {

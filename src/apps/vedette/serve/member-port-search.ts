@@ -24,6 +24,7 @@ export class MemberPortSearch {
   private readonly preferredNames: readonly MemberName[];
   private readonly fallbackNames: readonly MemberName[];
   private usesFallback = false;
+  private hasLoggedSearch = false;
   private timer: Timer | null = null;
 
   /**
@@ -68,7 +69,14 @@ export class MemberPortSearch {
     );
     if (preferred.some(isMember)) return this.usePreferred();
     if (preferred.some(({ kind }) => kind === 'untried')) return;
-    if (this.usesFallback || fallback.some(isMember)) this.useFallback();
+    if (this.usesFallback || fallback.some(isMember)) return this.useFallback();
+    if (this.hasLoggedSearch || fallback.some(({ kind }) => kind === 'untried')) return;
+    this.hasLoggedSearch = true;
+    this.machine
+      .logOf('member')
+      .notice(
+        `No member answers at ${this.preferredNames.join()} or on port ${CLIENT_PORT}. Still trying both. For another port, write HOST:PORT in --members.`,
+      );
   }
 
   private usePreferred(): void {
