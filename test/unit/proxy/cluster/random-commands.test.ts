@@ -90,8 +90,13 @@ class Workload {
     }
     for (;;) {
       const { words, varies } = this.sequences.fromTable();
-      if (NOT_COMPARED.test(words[0]) || !words.some((word) => KEYS.includes(word))) continue;
-      const command = words.map((word) => (KEYS.includes(word) ? tag + word : word));
+      // The subcommands of FUNCTION LIST and XINFO STREAM look like keys.
+      const hasSubcommand = this.sequences.table.some(
+        ({ fullName }) => fullName === `${words[0]}|${words[1]}`,
+      );
+      const isKey = (word: string, at: number): boolean => at > Number(hasSubcommand) && KEYS.includes(word);
+      if (NOT_COMPARED.test(words[0]) || !words.some(isKey)) continue;
+      const command = words.map((word, at) => (isKey(word, at) ? tag + word : word));
       if (varies) this.varying.add(command);
       return command;
     }
