@@ -65,7 +65,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
     hasSubject: true,
     opens: true,
   },
-  'chain-stopped': { signs: { '-down-when-refused': 'masters die in turn: the timeout applies' } },
+  'chain-stopped': { signs: { '-down-when-refused': 'several masters died in a row: the timeout applies' } },
   'master-refused': {
     signs: { '+empty-master': 'the master has come back empty' },
     told: () => 'the master has come back empty',
@@ -110,8 +110,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   },
   elected: {
     signs: { '+elected-leader': 'wins the election' },
-    told: ({ forced, electedEpoch }) =>
-      forced ? 'acts on the order of an operator' : `wins epoch ${electedEpoch}`,
+    told: ({ forced, electedEpoch }) => (forced ? 'acts on an admin command' : `wins epoch ${electedEpoch}`),
     ends: 'election',
   },
   'stage-entered': verbose(

@@ -50,22 +50,24 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
   if (order === 'change-layout' || order === 'finish-layout')
     return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)
-    return done('this member is busy or has ended; try again');
+    return done('this member is busy or has stopped; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
   switch (order) {
     case 'revert':
     case 'rotate-secret':
-      if (!servers.haveBegun || groupView === null) return done('this member takes no part in a group');
+      if (!servers.haveBegun || groupView === null) return done('this member has not joined a group');
       return order === 'revert'
         ? administrator.revert(groupView, subject, done)
         : context.secretController.rotate(groupView, done);
     case 'separate':
-      if (servers.haveBegun || groupView === null) return done('this member is no copy');
+      if (servers.haveBegun || groupView === null)
+        return done('this member was not started from a copied data directory');
       return done(context.admitter.separateByOrder(groupView));
     case 'accept-loss': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
       if (!servers.haveBegun || groupView === null) return done('this member has no group yet');
-      if (!groupView.hasAskedAll) return done('this member has not asked all others yet; try again');
+      if (!groupView.hasAskedAll)
+        return done('this member has not contacted all other members yet; try again');
       return acceptLoss(context, groupView, subject, done);
     }
     case 'inspect-source':
@@ -83,7 +85,7 @@ function changeLayout(
 ): void {
   const { layouts } = servers;
   if (layouts === null) return done('this group was set up without --shards');
-  if (!isRunning || !servers.haveBegun) return done('this member takes no part in a group; try again');
+  if (!isRunning || !servers.haveBegun) return done('this member has not joined a group; try again');
   if (order === 'finish-layout') return layouts.request((_, layout) => decideFinish(layout), done);
   const request = parseJson(subject, layoutRequestShape);
   if (request === null) return done('the requested layout is not valid');
@@ -122,7 +124,7 @@ function carryOutAtSource(
   done: OrderDone,
 ): void {
   if (moveIn === null || folder.state.hasMovedIn)
-    return done('this member follows no server of --replicate-from');
+    return done('this member is not replicating from a source (--replicate-from)');
   if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
   const formation = decideFormation(report, peers.contacts, () => '');
   if (formation.kind === 'wait')

@@ -22,7 +22,14 @@ test.skipIf(process.platform !== 'linux')(
     await Promise.all(KEYS.map((key) => cluster.set(key, key)));
     cluster.disconnect();
     const { status, output } = await members.run('group', 'accept-loss', members.nameOf(3));
-    expect([status, output]).toEqual([1, expect.stringMatching(/shard-2: .* the shard works/)]);
+    expect([status, output]).toEqual([1, expect.stringMatching(/shard-2: .* the shard is available/)]);
+
+    const scrapedServers = async (): Promise<string[] | null> => {
+      const url = `http://${members.hostOf(2)}:${members.port + 2000}/metrics?scope=member`;
+      const headers = { authorization: `Basic ${btoa('prometheus:secret')}` };
+      return (await (await fetch(url, { headers })).text()).match(/(?<=^redis_db_keys{addr=")[^:]+/gm);
+    };
+    await expect.poll(scrapedServers, { timeout: 60_000 }).toEqual([members.hostOf(2), members.hostOf(2)]);
 
     // The counter's key belongs to the first shard.
     const victim = Number(/The master of shard-1 is 127\.0\.7\.(\d)/.exec(members.members.get(1)!.log)![1]);

@@ -129,7 +129,8 @@ export class Admitter {
   /** `vedette group separate`. Returns the reason against it, or null. */
   separateByOrder(groupView: GroupView): string | null {
     const facts = this.factsIn(groupView);
-    if (this.objection === null && facts.savedName === facts.own.name) return 'this member is no copy';
+    if (this.objection === null && facts.savedName === facts.own.name)
+      return 'this member was not started from a copied data directory';
     return refusalOfSeparation(facts) ?? this.separate(facts, null);
   }
 

@@ -24,7 +24,7 @@ export function objectionToLoss(own: Report, others: readonly Report[]): string 
   const copies = [own, ...others.filter(isCopy)];
   const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
   if (master !== undefined)
-    return `the ${own.list.isCluster ? 'shard' : 'group'} works, and ${master.name} is its master`;
+    return `the ${own.list.isCluster ? 'shard' : 'group'} is available, and ${master.name} is its master`;
   for (const report of copies) {
     const reached = masterReachedBy(report);
     if (reached !== undefined && !copies.some(({ name }) => name === reached))

@@ -130,7 +130,7 @@ function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly Repo
   if (wait.reason === 'replicas')
     return wait.needsVoters
       ? `The group waits, because its master ${speaker} gets no acknowledgement from ${awaited}.`
-      : `The group waits, because too few replicas have all data of ${speaker}.`;
+      : `The group waits, because too few replicas are in sync with ${speaker}.`;
   return saying('priority').length === voters.length
     ? `No member may take over, because \`replica-priority\` is 0 at ${saying('priority').join(', ')}. Raise it at one of them.`
     : 'The servers are looking for a master.';

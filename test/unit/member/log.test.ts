@@ -100,7 +100,7 @@ test('the log names the master that waits for a replica with all data', () => {
   world.start('b');
   world.advance(12_000);
   expect(logOf(world, 'a')).not.toContain('accept-loss');
-  expect(logOf(world, 'a')).toContain('because too few replicas have all data of a:6379');
+  expect(logOf(world, 'a')).toContain('because too few replicas are in sync with a:6379');
 });
 
 test('a member says that the masters are spread unevenly, until it has taken its shard back', () => {

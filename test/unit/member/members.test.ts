@@ -62,7 +62,7 @@ describe('a formation', () => {
     world.advance(5000);
     expect([world.isReady('a'), world.notesOf('a')]).toEqual([
       false,
-      ['The group waits, because too few replicas have all data of a:6379.'],
+      ['The group waits, because too few replicas are in sync with a:6379.'],
     ]);
     untilReady(world, THREE.members);
   });
@@ -160,7 +160,7 @@ describe('a formation', () => {
     for (const host of THREE.members) world.start(host, { ...THREE, source: 'old' });
     world.advance(3000);
     expect(world.notesOf('a')).toEqual([expect.stringContaining('vedette group take-over a:6379')]);
-    expect(world.order('b', 'take-over')).toMatch(/follows no server/);
+    expect(world.order('b', 'take-over')).toMatch(/not replicating from a source/);
     expect(old('INCR', 'n')).toBe(2);
     expect(world.order('a', 'take-over')).toBeNull();
     expect(old('INCR', 'n')).toBe('NOREPLICAS');
@@ -192,7 +192,7 @@ describe('a formed group', () => {
     expect(world.order('c', 'accept-loss')).toBeNull();
     untilReady(world, THREE.members);
     expect(call(world, 'b', 'GET', 'key')).toBe('kept');
-    expect(world.order('a', 'accept-loss')).toMatch(/the group works/);
+    expect(world.order('a', 'accept-loss')).toMatch(/the group is available/);
   });
 
   test.each([

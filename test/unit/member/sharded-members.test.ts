@@ -223,7 +223,7 @@ test('after the loss of two disks each shard waits for accept-loss', () => {
   for (const key of QUARTER_KEYS) call(world, 'a', 'SET', key, key);
   world.advance(2000);
   const kept = members.find((host) => ![1, 2].some((shard) => world.mastersOf(shard).includes(host)))!;
-  expect(world.order(kept, 'accept-loss', `${kept}:16379`)).toContain('the shard works');
+  expect(world.order(kept, 'accept-loss', `${kept}:16379`)).toContain('the shard is available');
   for (const host of members.filter((each) => each !== kept)) {
     world.loseDisk(host);
     world.start(host);

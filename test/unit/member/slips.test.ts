@@ -194,7 +194,7 @@ test('the reports of the others speak against accept-loss at a member that is cu
   expect([[], [b], [a, b]].map((others) => objectionToLoss(c, others))).toEqual([
     null,
     'b:6379 still reaches the master a:6379',
-    'the group works, and a:6379 is its master',
+    'the group is available, and a:6379 is its master',
   ]);
 });
 

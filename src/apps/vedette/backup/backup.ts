@@ -130,7 +130,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
     });
   } else {
     screen.line(
-      `Backed up the data of ${formatMoment(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
+      `Backed up the data as of ${formatMoment(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
     );
     screen.line(
       `  ${keys === null ? '' : `${counted(keys, 'key')}, `}${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${place.description}/${snapshotName(id, '')}`,

@@ -25,12 +25,12 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   suspected: 'first suspicion',
   confirmed: 'down (ODOWN, FAIL)',
   scheduled: 'election scheduled',
-  election: 'election begun',
+  election: 'election started',
   vote: 'first vote',
   elected: 'elected',
   promoted: 'promoted',
   announced: 'clients notified',
-  'first-write': 'first write again',
+  'first-write': 'writes resumed',
   'clients-moved': 'all clients moved',
   rejoined: 'old master back',
 };
@@ -74,7 +74,7 @@ export function tableOf(results: CompareResults): TableRow[] {
     row(label, (column) => String(totalOf(column, valueOf)));
   const unavailable = [
     spread('writes unavailable', ({ windowMs }) => windowMs),
-    spread('… of other masters', ({ otherKeysWindowMs }) => otherKeysWindowMs),
+    spread('… on other shards', ({ otherKeysWindowMs }) => otherKeysWindowMs),
     row('never recovered', (column) => nullForZero(unrecoveredIn(column))),
   ];
   const phases = PHASES.map((phase) => spread(PHASE_LABELS[phase], (trial) => firstOf(trial, phase)));
@@ -97,7 +97,7 @@ export function tableOf(results: CompareResults): TableRow[] {
     total('failover attempts', ({ attempts }) => attempts),
     spread('latency p50', (trial) => percentileOf(trial, 50)),
     spread('latency p99', (trial) => percentileOf(trial, 99)),
-    spread('measuring stalled', ({ stallMs }) => stallMs),
+    spread('client stall', ({ stallMs }) => stallMs),
   ];
   const rows = comparesDurability(results)
     ? [...outcomes, ...unavailable, ...cost, ...phases, ...others]

@@ -169,9 +169,10 @@ export function addGroupCommands(
       memberList,
     )
     .addOption(
-      new Option('--only <phase>', 'first wait until every member has the new member list').choices([
-        'after',
-      ]),
+      new Option(
+        '--only <phase>',
+        'the phase of a rollout: "after" first waits until every member has the new member list',
+      ).choices(['after']),
     );
 
   add('rebalance', 'spread the data over added members, and drain those that leave', runReshard)

@@ -78,7 +78,7 @@ async function acceptLossAt(
   serverIn: (report: Report) => Report,
 ): Promise<void> {
   const refusal = (reason: string): ServeError =>
-    new ServeError('REFUSED', `${member} must not take over: ${reason}`);
+    new ServeError('REFUSED', `${member} cannot be promoted: ${reason}`);
   const objection = own.trouble === undefined ? objectionToLoss(own, others) : null;
   if (objection !== null) throw refusal(objection);
   const mates = shardOf(own.group?.layout ?? null, own.name)?.members ?? own.list.names;

@@ -12,7 +12,7 @@ const REPLACED: Partial<Record<PartName, RegExp>> = {
     /^(Received SIG|\w+ is now ready to exit|Not following this master: it does not know yet|Failover auth denied|This master cannot reach enough|(Bad file format|Unexpected end of file) reading the append only file)/,
   sentinel: /^([+-][a-z-]+ |Received SIG|\w+ is now ready to exit|mymaster: |The reply of \w+ \S+ to PING)/,
   proxy:
-    /^(Ready to accept connections|No verified master|Commands wait for a master|The master is |\S+ does not tell the nodes of the cluster)/,
+    /^(Ready to accept connections|No verified master|Commands wait for a master|The master is |\S+ did not return the cluster topology)/,
 };
 /** Those of warnings about states that end by themselves. They may explain a later warning of the member. */
 const PASSING = new RegExp(

@@ -130,7 +130,7 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
       new Option(
         '--stop-wait <duration>',
-        'after SIGTERM, keep serving for up to this time while the group needs this member; 0 disables the wait (default: 25s, and only while another member is starting)',
+        'after SIGTERM, keep serving for up to this time while the group needs this member; 0 stops immediately (default: wait up to 25s for a member that is starting)',
       ).argParser((text) => (/^0s?$/.test(text) ? 0 : parseDuration(text))),
     ],
     'Addresses:': [
@@ -140,7 +140,7 @@ function optionGroups(): Record<string, Option[]> {
       ),
       new Option(
         '-p, --port <port>',
-        "the client port of members that are listed without a port; with --proxy-only, the proxy's port, and such members may use it or 6379",
+        "the client port of members that are listed without a port; with --proxy-only, the proxy's own port (it looks for those members on this port and on 6379)",
       )
         .argParser(portNumber)
         .default(CLIENT_PORT),

@@ -44,7 +44,9 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   if (atMs === null) {
     const first = timeline.windows.at(0);
     const reason =
-      first === undefined ? 'no complete backup' : `nothing before ${new Date(first.fromMs).toISOString()}`;
+      first === undefined
+        ? 'no complete backup'
+        : `no restore point before ${new Date(first.fromMs).toISOString()}`;
     throw (
       catalog.problems.at(0)?.error ?? new BackupError('NO_MOMENT', `${place.description} has ${reason}.`)
     );

@@ -14,7 +14,7 @@ export function commandTable({ commands }: Load): Table {
     columns: [
       ['Command', 'subject'],
       ['Calls/s', 'number'],
-      ['Each', 'number'],
+      ['Avg', 'number'],
       ['Busy', 'number'],
     ],
     rows: commands.map(({ name, callsPerSecond, busyShare }) => ({

@@ -40,5 +40,5 @@ export function consistencyText({ groups }: Status): string | null {
   if (results.length < groups.length) unchecked.push(counted(groups.length - results.length, 'shard'));
   const age = formatDuration(maxOf(results.map(({ ageMs }) => ageMs)));
   const found = differing.length === 0 ? 'no difference' : `different data at ${enumerated(differing)}`;
-  return `The check ${age} ago found ${found}${unchecked.length === 0 ? '' : `, but did not cover ${enumerated(unchecked)}`}.`;
+  return `The last check, ${age} ago, found ${found}${unchecked.length === 0 ? '' : `, but did not cover ${enumerated(unchecked)}`}.`;
 }

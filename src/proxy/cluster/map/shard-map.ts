@@ -272,7 +272,7 @@ export class ShardMap {
   }
 
   private onFailure(address: HostAndPort, error: Error): void {
-    const problem = `${formatAddress(address)} does not tell the nodes of the cluster: ${reasonOf(error)}.`;
+    const problem = `${formatAddress(address)} did not return the cluster topology: ${reasonOf(error)}.`;
     const isUnknown = this.nodes.size === 0;
     if (isUnknown) this.problem = problem;
     const kind = error instanceof ReplyError ? error.code : 'no answer';

@@ -45,7 +45,7 @@ it.each([
 it('gives no order if another member serves', async () => {
   const servers = [WAITING, WAITING];
   const master = reportOf('b:6379', { ...FOLLOWING, master: null, isLeading: true });
-  await expect(run(servers, [master])).rejects.toThrow('the group works, and b:6379 is its master');
+  await expect(run(servers, [master])).rejects.toThrow('the group is available, and b:6379 is its master');
   expect(servers).toHaveLength(1);
 });
 

@@ -232,7 +232,7 @@ describe('a time that is not restorable', () => {
     await expect(restored(at(5))).rejects.toThrow(
       /in a gap.*00:00:01\.000Z, or .*00:00:08\.000Z after the gap/,
     );
-    await expect(restored(at(-1))).rejects.toThrow('nothing before');
+    await expect(restored(at(-1))).rejects.toThrow('no restore point before');
     await expect(restored(at(10))).rejects.toThrow('after the latest restore point');
     expect(await restored(null)).toEqual(['0 a=6']);
   });

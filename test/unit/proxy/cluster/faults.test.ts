@@ -167,7 +167,9 @@ describe('a shard without a master', () => {
     const settings = { maxWaitMs: 500, cluster: [{ host: '127.0.0.1', port: 1 }] };
     const client = new ProxiedCluster({ replicas: 0, settings }).connect();
     for (const reply of client.pipeline('GET a', 'DBSIZE', 'SCAN 0', 'INFO', 'SUBSCRIBE a', 'MGET a b'))
-      expect(reply).toEqual(new ErrorReply(expect.stringMatching(/^MASTERDOWN .* does not tell the nodes/)));
+      expect(reply).toEqual(
+        new ErrorReply(expect.stringMatching(/^MASTERDOWN .* did not return the cluster topology/)),
+      );
   });
 });
 
