@@ -192,6 +192,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   });
   const shardRole = new ShardRole({
     context,
+    keyspace: server.keyspace,
     replication,
     role,
     ownership,

@@ -2,6 +2,7 @@
  * With `cluster-shard-elections` the durable group of a shard elects like any other group (failover/durable/policies/listed.ts).
  * This class applies the result to the node's role and announces it. On the leader it also records which rule the shard follows.
  */
+import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
 import { hasFormed } from '../../failover/durable/quorum.js';
 import { CANDIDATE_MS } from '../../failover/durable/times.js';
@@ -23,6 +24,7 @@ import type { ShardEpoch } from './shard-epoch.js';
 
 export interface ShardRoleParts {
   readonly context: NodeContext;
+  readonly keyspace: Keyspace;
   readonly replication: Replication;
   readonly role: OwnRole;
   readonly ownership: SlotOwnership;
@@ -115,7 +117,8 @@ export class ShardRole {
       return;
     const isLinked = role?.link.isUp === true || role?.link.stateName === 'sync';
     // A former master keeps serving its replicas, but their acknowledgements count only at the leader.
-    const hasLeader = group.isLeading || (isLinked && sender.id !== this.masterOfMasterId);
+    const leads = group.isLeading && !this.isReplacedBy(sender);
+    const hasLeader = leads || (isLinked && sender.id !== this.masterOfMasterId);
     const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
     const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
@@ -178,6 +181,17 @@ export class ShardRole {
     store.saveBinding();
     messenger.broadcastPong();
     scheduler.wake();
+  }
+
+  /**
+   * A master that restarts with only its nodes.conf begins a new group, which can never form if its replicas have elected
+   * a successor. It has neither data nor acknowledged writes to lose.
+   */
+  private isReplacedBy(leader: KnownNode): boolean {
+    const { context, keyspace, replication } = this.parts;
+    const { record } = replication.group;
+    const isUnformed = record !== null && !hasFormed(record);
+    return isUnformed && keyspace.size === 0 && leader.configEpoch > context.view.myself.configEpoch;
   }
 
   private isOfShard(node: KnownNode): boolean {

@@ -4,6 +4,7 @@ import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenari
 import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-slots.js';
+import { ShardRole } from '../../../src/cluster/shard-elections/shard-role.js';
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
 import { SlotOwnership } from '../../../src/cluster/ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
@@ -64,6 +65,12 @@ testMutations([
     apply: () => patch(CommittedSlots, 'record', () => NOTHING),
     plan: planOf([MOVE, at(1000, 1500, { kind: 'kill', target: 'm1' })]),
     rules: ['one-serving-shard', 'durable-writes'],
+  },
+  {
+    name: 'a master that has lost all but its nodes.conf ignores its successor',
+    apply: () => patch(ShardRole, 'isReplacedBy' as never, () => (() => false) as never),
+    plan: planOf([at(500, 3400, { kind: 'replacement', target: 'm1' })]),
+    rules: ['liveness'],
   },
   {
     name: 'a winner keeps the epoch of its predecessor',
