@@ -30,6 +30,11 @@ import { tunnelHeader } from './tunnel.js';
 const RELAYS_PER_SEARCH = 3;
 /** Searches add to the load of a server that is only slow. The next one waits for so many of its response times. */
 const SLOW_SERVER_BACKOFF = 10;
+/**
+ * A server that answers on no path may be overloaded, and the TLS handshakes of all proxies' searches would keep it so.
+ * Each failed search in a row lengthens the pause by its own duration, up to so many times.
+ */
+const MAX_FAILED_SEARCH_BACKOFF = 4;
 /** The direct path must pass so many probes in a row, because it may be flapping. */
 const PROBES_BEFORE_RETURN = 5;
 
@@ -87,7 +92,7 @@ export class Detours implements Network {
     return this.detours.get(formatAddress(server))?.relay ?? null;
   }
 
-  private search(server: HostAndPort): void {
+  private search(server: HostAndPort, failedSearches = 0): void {
     const name = formatAddress(server);
     const present = this.pathTo(server);
     const paths =
@@ -97,13 +102,15 @@ export class Detours implements Network {
     if (paths.length === 0) return void this.searches.delete(name);
     const { clock } = this.context.platform;
     const beganMs = clock.monotonicMs();
-    const repeat = (backoffMs = 0): void =>
-      this.after(Math.max(DETOUR_DELAY_MS, Math.ceil(backoffMs)), () => this.search(server));
+    const repeat = (backoffMs: number, failedCount = 0): void =>
+      this.after(Math.max(DETOUR_DELAY_MS, Math.ceil(backoffMs)), () => this.search(server, failedCount));
+    const backoff = Math.min(failedSearches, MAX_FAILED_SEARCH_BACKOFF);
     let failures = 0;
     let isFound = false;
     for (const path of paths)
       this.probe(path, server, DETOUR_PROBE_TIMEOUT_MS, (works) => {
-        if (!works && ++failures === paths.length) repeat();
+        if (!works && ++failures === paths.length)
+          repeat(backoff * (clock.monotonicMs() - beganMs), failedSearches + 1);
         if (!works || isFound) return;
         isFound = true;
         // The server may have been busy or down until now, so the present path gets another chance.

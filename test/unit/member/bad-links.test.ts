@@ -1,8 +1,11 @@
 /** Masters and proxies with half-broken links, in virtual time. The simulator's trials have the plain cases. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { impairLink } from '../../../src/apps/simulator/serve/gray-faults.js';
 import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { createLogger } from '../../../src/base/log/logger.js';
+import { Detours } from '../../../src/member/detours/detours.js';
 import { tunnelHeader } from '../../../src/member/detours/tunnel.js';
+import { parseMemberNames, type MemberName } from '../../../src/member/model/member-list.js';
 import { Users } from '../../../src/member/model/users.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
@@ -129,4 +132,22 @@ test('a master that accepts no new connection is replaced when a proxy needs one
   expect(world.nowMs - beganMs).toBeLessThan(5000);
   world.advance(10_000);
   expect(world.masters).toEqual([expect.stringMatching(/b|c/)]);
+});
+
+test('searches for a path to an unresponsive server become rare, and do not end', () => {
+  const world = formed(GROUP);
+  const platform = world.virtualWorld.createProcess('proxy', { host: 'app' });
+  const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
+  const users = new Users(platform.hash, () => ({ secret: 'secret', other: null }));
+  const relays = (): MemberName[] => parseMemberNames('a,b,c');
+  const detours = new Detours({ platform, network: platform.network, users, log, relays });
+  for (const host of GROUP.members) world.virtualWorld.network.partition('app', host);
+  const isUnreachable = vi.fn(() => true);
+  detours.suspect({ host: 'a', port: 16379 }, isUnreachable);
+  world.advance(4000);
+  expect(isUnreachable).toHaveBeenCalledTimes(2);
+  world.advance(20_000);
+  isUnreachable.mockClear();
+  world.advance(30_000);
+  expect(isUnreachable).toHaveBeenCalledTimes(3);
 });
