@@ -1,6 +1,6 @@
 /**
  * Finds the master of a durable group by asking its servers, while its members hang or do not push it. Only the leader is asked while it
- * is available, and all servers otherwise.
+ * works, and all servers otherwise.
  */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, type AnswerCallback } from '../../client/connection.js';

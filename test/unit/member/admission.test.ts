@@ -48,7 +48,7 @@ describe('copies of all folders', () => {
     for (const host of ['x', 'y']) world.start(host, COPIES);
     world.advance(3000);
     for (const host of ['x', 'y']) expectHeld(world, host, SEPARATE);
-    expect(world.order('a', 'separate')).toMatch(/no copy/);
+    expect(world.order('a', 'separate')).toMatch(/not started from a copied/);
     expect(world.order('y', 'separate')).toBeNull();
     world.advance(3000);
     world.start('z', COPIES);

@@ -177,7 +177,7 @@ test('the election of a replica whose durable master cannot acknowledge is not t
   bench.network.partition(['server-1'], ['server-2', 'server-3']);
   bench.world.untilHolds(() => bench.master !== null && bench.master !== 'server-1');
   expect(history()).toContain('wins epoch');
-  expect(history()).not.toContain('order of an operator');
+  expect(history()).not.toContain('acts on an admin command');
 });
 
 test('a stale masterauth is named as the cause why a durable group has no successor', async () => {
