@@ -85,6 +85,8 @@ describe('clients after the death of the master', () => {
       name: running.masterName,
       sentinelRootNodes: running.sentinelAddresses.map(({ host, port }) => ({ host, port })),
       scanInterval: 100,
+      // If the client notices the death before its sentinel does, it connects to the dead master again. By default it retries that for ever.
+      nodeClientOptions: { socket: { reconnectStrategy: false } },
     })
       .on('error', () => undefined)
       .connect();
