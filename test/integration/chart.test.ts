@@ -518,7 +518,12 @@ describe('the chart', () => {
     const common = { VEDETTE_CLUSTER: 'yes', VEDETTE_CLIENT_CACERT: '/secrets/ca.crt' };
     expect(member).toMatchObject({ ...common, TMPDIR: '/data', VEDETTE_BIND: '$(MEMBER_IP),127.0.0.1' });
     expect(Object.keys(member).join()).toMatch(/MEMBER_IP.*VEDETTE_BIND/);
-    expect(proxy).toMatchObject({ ...common, TMPDIR: '/dev/shm', VEDETTE_MEMBERS: listIn(manifests) });
+    expect(proxy).toMatchObject({
+      ...common,
+      TMPDIR: '/dev/shm',
+      VEDETTE_DIR: '/dev/shm',
+      VEDETTE_MEMBERS: listIn(manifests),
+    });
     // `kubectl drain` refuses such pods.
     expect(JSON.stringify(manifests)).not.toContain('emptyDir');
   });

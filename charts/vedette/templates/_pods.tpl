@@ -131,6 +131,8 @@ valueFrom:
 {{- define "vedette.proxy" -}}
 {{- /* Loopback is included, for `kubectl port-forward`. */}}
 {{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
+{{- /* The only writable directory. It outlives the container, so a restart finds the members' cached addresses. */}}
+{{- $env = set $env "VEDETTE_DIR" (dict "value" "/dev/shm") }}
 {{- if eq .Values.mode "cluster" }}
 {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
 {{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
