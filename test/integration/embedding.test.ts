@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { createCluster, createSentinel } from 'redis';
+import { createSentinel as createSentinel6 } from 'redis-6';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {
   type LabError,
@@ -122,6 +123,20 @@ describe('a sentinel topology', () => {
     expect(await successor.call('GET', 'after')).toBe('2');
     master.resume();
     expect(master.state).toBe('running');
+  });
+
+  test('node-redis 6 follows the failover if it notices the dead master before the sentinels do', async () => {
+    const sentinel = createSentinel6(topology.nodeRedis());
+    sentinel.on('error', () => undefined);
+    await sentinel.connect();
+    closers.push(() => sentinel.destroy());
+    const master = await topology.master();
+    // The partition hides the closed connections from the sentinels.
+    topology.partition([master]);
+    await master.kill();
+    const [reply, successor] = await Promise.all([sentinel.set('after', '1'), topology.waitForFailover()]);
+    expect(reply).toBe('OK');
+    expect(await successor.call('GET', 'after')).toBe('1');
   });
 
   test('an isolated master is replaced, still serves clients that reach it, and becomes a replica after heal()', async () => {
