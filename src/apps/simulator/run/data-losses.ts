@@ -4,6 +4,9 @@
  * A durable group promises that any `acknowledgements` of its nodes may be lost at a time. A node whose process has ended
  * counts as lost, whatever its disk holds, until the group's record names it again. So the next fault comes as early as
  * the promise allows it.
+ *
+ * A group without a spare server gets no empty machine at a new or shared address, because it would need ACCEPT-LOSS. Nor does a
+ * group that has not completed the change from such a setting. An empty machine keeps its address until it is a member.
  */
 import { minOf } from '../../../base/platform/arrays.js';
 import type { AnyPlan, Durability } from '../plan/plan.js';

@@ -6,6 +6,9 @@
  * them has been sent to the other.
  *
  * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
+ *
+ * Clients reconnect after such a failover, because a demoted plain master keeps them. When all servers are in sync again, the
+ * guarantees cover every write that the master has.
  */
 import { FIRST_GROUP, isInFirstGroup } from '../plan/server-names.js';
 import type { Write } from '../workload/write-ledger.js';

@@ -51,6 +51,7 @@ function drawLasting(random: SeededRandom, { topology }: ServedPlan): FaultDetai
   ]);
 }
 
+/** DNS lookups are slow or fail, sometimes permanently. */
 const nameOutages: Family<ServedPlan> = {
   name: 'names',
   share: 0.15,
@@ -92,6 +93,7 @@ const outages: Family<ServedPlan> = {
   },
 };
 
+/** Two members lose their disks together. */
 const twoLostDisks: Family<ServedPlan> = {
   name: 'two-lost-disks',
   share: 0.04,
@@ -109,7 +111,10 @@ const twoLostDisks: Family<ServedPlan> = {
   },
 };
 
-/** The family `corrupt-logs` truncates logs. */
+/**
+ * One kind of a member's files gets zeros or an older content, or is truncated, emptied or removed. That counts as a lost disk, except
+ * for the components' configuration. The family `corrupt-logs` truncates logs.
+ */
 const damagedFiles: Family<ServedPlan> = {
   name: 'damaged-files',
   share: 0.1,
@@ -177,6 +182,7 @@ const proxy: Family<ServedPlan> = {
   },
 };
 
+/** Trials from the manual: a rolling restart, a replaced machine, a resize, a new password. */
 const procedures: Family<ServedPlan> = {
   name: 'procedures',
   share: 0.1,
@@ -193,7 +199,10 @@ const procedures: Family<ServedPlan> = {
   },
 };
 
-/** Only on request, because such a run takes three times as long. */
+/**
+ * A member dies at any step of a replacement, a resize or a change of the witness, and a replaced machine may return.
+ * Only on request, because such a run takes three times as long.
+ */
 const listFailures: Family<ServedPlan> = {
   name: 'list-failures',
   share: 0,
@@ -209,6 +218,7 @@ const listFailures: Family<ServedPlan> = {
   },
 };
 
+/** After an operator's mistake a copied directory starts no component (`copies-apart`), and an affected member reports why (`names-cause`). */
 const mistakes: Family<ServedPlan> = {
   name: 'mistakes',
   share: 0.1,
@@ -220,6 +230,10 @@ const mistakes: Family<ServedPlan> = {
   },
 };
 
+/**
+ * An endless or fatal script may cost one server, and any other such command two. Its client gets an error, also when it retries an
+ * endless one (`own-client`). Other clients get none.
+ */
 const carelessClients: Family<ServedPlan> = {
   name: 'careless-clients',
   share: 0.1,
@@ -242,7 +256,11 @@ const finiteLoads: Family<ServedPlan> = {
   },
 };
 
-/** The time limits of these trials are for the default timeouts, and for groups with a spare replica. */
+/**
+ * A master with a bad link is replaced and stays replaced, unless all links are bad (`sound-master`). A proxy that is cut off from the
+ * master pauses for at most 2 s (`detour`). Keys expire by the majority's time through clock offsets and steps (`timely-expiry`).
+ * The time limits of these trials are for the default timeouts, and for groups with a spare replica.
+ */
 const grayFaults: Family<ServedPlan> = {
   name: 'gray-faults',
   share: 0.2,
@@ -266,7 +284,10 @@ const administration: Family<ServedPlan> = {
   add: (plan, random) => ({ ...plan, changeEveryMs: oneOf(random, [30, 100, 400]) }),
 };
 
-/** Only on request, because the run must go on until the pause after its last fault has ended. */
+/**
+ * A client on each member's machine waits for every reply, and `short-pauses` bounds its latency.
+ * Only on request, because the run must go on until the pause after its last fault has ended.
+ */
 const pauses: Family<ServedPlan> = {
   name: 'pauses',
   share: 0,
