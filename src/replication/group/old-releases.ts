@@ -1,4 +1,8 @@
-/** The durable servers that this one refuses because of their release. The log and INFO name them. */
+/**
+ * The durable servers that this one refuses because of their release. The log and INFO name them.
+ *
+ * They get the reason as `LOADING`, the only error that they log.
+ */
 import { OLD_RELEASE } from '../../base/config/version.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
 import type { Server } from '../../engine/server/server.js';

@@ -8,6 +8,9 @@
  *    wish, and may have no majority meanwhile without it.
  * 5. An applicant takes the vote of a listed member that its wish lacks, for as long as that member is away. So a group survives a
  *    second failure during a replacement.
+ *
+ * An applicant has no say in the list. Rule 5 needs a wish that is no shorter than the list and names only voters. Under rule 3 the
+ * listed members must also respond, unless the dropped one is away; the record keeps its id, so that it does not apply again.
  */
 import type { Declaration, NameList } from '../declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
