@@ -4,6 +4,9 @@
  * The rank of a message is a range: from the config epoch with which the node has taken the slot to its present one. The range of a later
  * holder never lies below that of an earlier one. So ranges that do not overlap prove an order, and others prove nothing. Epochs count
  * twice, which leaves room for the target of a move between two owners.
+ *
+ * The target of a move may have an outdated copy of a key. So while events are kept, a key of an imported slot expires only by a
+ * command that the source has redirected, or after the move.
  */
 import { KeyspaceEvents } from '../base/config/keyspace-events.js';
 import type { Entry } from '../data/keyspace/entry.js';

@@ -2,6 +2,9 @@
  * Keeps the order of a subscriber's messages when their source passes from one shard to another. Each feed has its own order. The link
  * to a former shard may be slow or broken, so a message waits until other feeds have reached checkpoints. The messages that have
  * arrived by then are merged by their ranks, because a slot may have moved several times. If the ranks prove no order, none passes.
+ *
+ * All messages wait for a shard that has lost slots, or is down for so long that PUBLISH goes to another one. A message for a slot
+ * waits for all other feeds when its node has a new epoch, has gained slots or imports this one, or when the map has another owner.
  */
 import { exceedsLimits, type ProxyContext } from '../../context.js';
 import type { Rank } from '../../messages/message-place.js';
