@@ -8,6 +8,8 @@
  *
  * Large values come last in their slot. Some at a time are frozen, and sent piece by piece. The changes of the slot wait
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
+ *
+ * The walk does not list a slot's keys, and waits while a slow script is suspended. pace.ts limits its lead over the target.
  */
 import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';

@@ -7,6 +7,8 @@
  *
  * Meanwhile the client waits and its key is held: other writers of the key wait, and readers get the old value. In
  * a transaction and in a script nothing can wait, so the argument is read during the execution.
+ * The same holds while an AOF is loaded. A master's stream waits like a client; a replica that loses its master meanwhile first applies
+ * what it has received.
  */
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
