@@ -1,4 +1,10 @@
-/** Compiles statements to instructions. expression-compiler.ts compiles expressions. */
+/**
+ * Compiles statements to instructions. expression-compiler.ts compiles expressions.
+ *
+ * Captured top-level variables share one array per run. A top-level function that is only called gets its closure at compile time,
+ * because queue scripts declare dozens and call few. A call instruction loads its constant and local arguments itself, and a field of a
+ * global (`KEYS[1]`, `redis.call`) takes one step.
+ */
 import { CodeBuffer } from './code-buffer.js';
 import { LuaSyntaxError } from './error.js';
 import { ExpressionCompiler, nameOf } from './expression-compiler.js';
