@@ -5,7 +5,8 @@ import { CLIENT_PORT, addressOf, parseMemberName } from '../../../member/model/m
 import { makeHarmful } from '../faults/harmful-commands.js';
 import type { ServedWorld } from './served-world.js';
 
-const ENDLESS = 'slow:600000';
+const ENDLESS_MS = 600_000;
+const ENDLESS = `slow:${ENDLESS_MS}`;
 const RETRIES = 3;
 /** The connections that are left when the clients begin to take them. */
 const FREE_CONNECTIONS = 5;
@@ -106,5 +107,7 @@ function connect(world: ServedWorld, host: string, port: number): ClientConnecti
   return new ClientConnection(process, {
     address: { host, port },
     password: world.machine(host).passwords[0],
+    // The command is pipelined behind AUTH, so it can delay that reply too, as in Redis. The trial has its own deadline.
+    connectTimeoutMs: ENDLESS_MS,
   });
 }
