@@ -26,6 +26,8 @@ export function chooseMigration(view: ClusterView, nowMs: number, rules: Migrati
   const { myself } = view;
   const { master } = myself;
   if (!rules.isAllowed || myself.isMaster || master === null || orphans.length === 0) return STAY;
+  // A migration discards the data, and this replica may be the only one that can replace its master.
+  if (master.health !== 'alive') return STAY;
   if (!view.isServing || usableReplicas(master) < 2) return STAY;
   const trusted = [...master.replicas].filter(({ health }) => health === 'alive').length;
   if (trusted <= rules.barrier) return STAY;
@@ -72,8 +74,9 @@ function hasSmallestId(view: ClusterView, most: number): boolean {
   return true;
 }
 
+/** The replicas of a failed master stay, so other shards must not wait for them to move. */
 function usableReplicas(node: KnownNode): number {
-  if (!node.isMaster) return 0;
+  if (!node.isMaster || node.health === 'failed') return 0;
   let count = 0;
   for (const { health } of node.replicas) if (health !== 'failed') count++;
   return count;

@@ -114,6 +114,30 @@ describe('a master that has lost its last replica', () => {
     expect(cluster.hasLine(mover, 'Migrating to orphaned master')).toBe(true);
   });
 
+  it('gets none from a shard whose master has failed, until that shard has a new one', () => {
+    const lines = ['cluster-require-full-coverage no', 'cluster-replica-no-failover yes'];
+    const cluster = ClusterWorld.of(3, 3, lines);
+    const replicas = ['r3-1', 'r3-2', 'r3-3'];
+    const hasMigrated = (name: string): boolean => cluster.hasLine(name, 'Migrating to orphaned master');
+    cluster.call('m3', 'SET', 'a', 'kept');
+    cluster.until(() => replicas.every((name) => cluster.call(name, 'DBSIZE') === 1));
+    for (const name of ['r1-2', 'r1-3', 'r2-1', 'r2-2', 'r2-3', 'm3']) cluster.kill(name);
+    cluster.advance(15_000);
+    expect(replicas.filter(hasMigrated)).toEqual([]);
+
+    cluster.call('r3-1', 'CLUSTER', 'FAILOVER', 'FORCE');
+    cluster.until(() => replicas.some(hasMigrated), 20_000);
+    expect(cluster.call('r3-1', 'GET', 'a')).toBe('kept');
+  });
+
+  it('gets one from a healthy shard, even if a failed master has more', () => {
+    const lines = ['cluster-require-full-coverage no', 'cluster-replica-no-failover yes'];
+    const cluster = ClusterWorld.of(3, 3, lines);
+    for (const name of ['r1-3', 'r2-1', 'r2-2', 'r2-3', 'm3']) cluster.kill(name);
+    cluster.advance(15_000);
+    expect(['r1-1', 'r1-2'].map((name) => cluster.seen('m1', name).master?.id)).toContain(cluster.id('m2'));
+  });
+
   it('gets none if replica migration is disabled', () => {
     const cluster = ClusterWorld.of(3, 1, ['cluster-allow-replica-migration no']);
     cluster.start('spare', ['cluster-allow-replica-migration no']);
