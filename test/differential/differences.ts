@@ -73,6 +73,12 @@ const DATA_COMMANDS: readonly Difference[] = [
   },
   {
     oracles: ['valkey9'],
+    reason: 'It refuses NX and XX after IFEQ, which Redis accepts.',
+    subjects: [/^set .* ifeq .* [nx]x\b/i],
+    changesState: true,
+  },
+  {
+    oracles: ['valkey9'],
     reason: 'It has another text than Redis for a missing member.',
     subjects: [/^geo(radiusbymember|search)/i],
     theirs: /ERR member .* does not exist/,

@@ -52,6 +52,12 @@ const withDoubles: Rule = (reply) => {
     : reply;
 };
 
+/** In RESP3 Redis writes the digits of a long double, and this server those of the nearest double. */
+const nearestDoubles: Rule = (reply) =>
+  Array.isArray(reply)
+    ? reply.map((item) => (item instanceof DoubleReply ? withDoubles(item) : item))
+    : reply;
+
 /** Random elements: only their number and type are compared. */
 const byShape: Rule = (reply) => {
   if (Array.isArray(reply)) return reply.map(byShape);
@@ -89,11 +95,11 @@ const FIELDS_OF_THEIR_OWN = [
   ...['idmp-duration', 'idmp-maxsize', 'pids-tracked', 'iids-tracked', 'iids-added', 'iids-duplicates'],
 ];
 
-/** Redis 7.0 miscounts the entries of a group after trimming and deleting. */
+/** Redis 7.0 miscounts the entries of a group after trimming and deleting. Valkey shows a lag for an empty stream. */
 const MISCOUNTED: Readonly<Record<Oracle, readonly string[]>> = {
   redis: ['entries-read', 'lag'],
   redis8: [],
-  valkey9: [],
+  valkey9: ['lag'],
 };
 
 function streamInfoWithout(fields: readonly unknown[]): Rule {
@@ -150,6 +156,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   xpending: withoutIdleTimes,
   xreadgroup: withoutClaimedIdleTimes,
   object: encoding,
+  increx: nearestDoubles,
 };
 
 export function ruleFor(command: RandomCommand, oracle: Oracle): Rule {
