@@ -18,6 +18,8 @@ interface SaveRecord {
   former: string | null;
   /** The content of the file after the last reported save. */
   saved: string | null;
+  /** A full resynchronization has since removed the file, as it does at a replica with an AOF and no save points. */
+  isSuperseded?: boolean;
   /** Contents that reported saves have replaced. The server must not load them again. */
   readonly replaced: Set<string>;
 }
@@ -38,10 +40,10 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     if (service === null) return;
     const isLogged = service.server.config.values.appendonly;
     if (isLogged && !isLogSwitched) return;
-    const { saving } = service.persistence;
+    const { saving, datasetLoss } = service.persistence;
     const status = service.server.persistenceStatus;
     const known = records.get(member.name);
-    const record = known ?? { lastSaveAtMs: 0, former: null, saved: null, replaced: new Set() };
+    const record: SaveRecord = known ?? { lastSaveAtMs: 0, former: null, saved: null, replaced: new Set() };
     records.set(member.name, record);
     record.lastSaveAtMs = status.lastSaveAtMs;
     saving.idleListeners.push(() => noteSave(member, service));
@@ -52,11 +54,20 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
       noteSave(member, service);
       return error;
     };
+    // Nor does the end of a full resynchronization.
+    const endLoss = datasetLoss.end.bind(datasetLoss);
+    datasetLoss.end = () => {
+      const { values } = service.server.config;
+      if (service.replication.role !== null && values.appendonly && values.save.length === 0)
+        record.isSuperseded = member.fileText(saving.path) === null;
+      endLoss();
+    };
     const file = member.fileText(saving.path);
     loaded.delete(member.name);
     if (isLogged) return;
     if (file !== null) loaded.set(member.name, file);
-    if (record.saved === null || (file !== null && !record.replaced.has(file))) return;
+    if (record.saved === null || (file === null ? record.isSuperseded === true : !record.replaced.has(file)))
+      return;
     scene.violate('recovery', `${member.name} restores a snapshot older than the last reported save`);
   });
 
@@ -96,5 +107,6 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     for (const old of [record.former, record.saved]) if (old !== null) record.replaced.add(old);
     record.replaced.delete(file);
     record.saved = file;
+    record.isSuperseded = false;
   }
 }
