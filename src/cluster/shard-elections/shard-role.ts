@@ -191,7 +191,11 @@ export class ShardRole {
     const { context, keyspace, replication } = this.parts;
     const { record } = replication.group;
     const isUnformed = record !== null && !hasFormed(record);
-    return isUnformed && keyspace.size === 0 && leader.configEpoch > context.view.myself.configEpoch;
+    // A successor that needs this node for its quorum cannot commit a greater epoch yet, but it has the longer history.
+    const isAhead =
+      leader.configEpoch > context.view.myself.configEpoch ||
+      leader.replicationOffset > replication.history.offset;
+    return isUnformed && keyspace.size === 0 && isAhead;
   }
 
   private isOfShard(node: KnownNode): boolean {

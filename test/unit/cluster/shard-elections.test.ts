@@ -224,3 +224,18 @@ it('a server rarely tries a dead server of another shard, and links to it as soo
   world.restart('r2-1');
   world.until(() => bus.isConnectedTo(node), 500);
 });
+
+describe('a shard of two', () => {
+  it('recovers if its former master returns empty before the successor has committed an epoch', () => {
+    const world = ClusterWorld.of(3, 1, DIRECTIVES, { latency: 1 });
+    world.advance(2000);
+    expect(world.call('m1', 'INCR', KEY)).toBe(1);
+    world.cluster('r1-1').actions.failOver('coordinated');
+    world.until(() => world.cluster('r1-1').view.myself.isMaster, 5000);
+    world.member('m1').replaceMachine();
+    world.restart('m1');
+    world.until(() => world.service('m1').replication.role?.link.isUp === true, 10_000);
+    world.untilReady(10_000);
+    expect(world.call('r1-1', 'INCR', KEY)).toBe(2);
+  });
+});
