@@ -12,7 +12,7 @@ import { invariant } from './invariant.js';
 import { MemberSearch } from './member-search.js';
 import type { Campaign, Tally } from './policy.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
-import { answersNeeded } from './quorum.js';
+import { answersNeeded, membersNeeded } from './quorum.js';
 import type { GroupRandom, Step } from './steps.js';
 import {
   decideSuccession,
@@ -177,7 +177,14 @@ export class Candidacy {
       return null;
     }
     const objection = campaign.objection(step, tally);
-    if (objection !== null) return objection === 'wait' ? null : objection;
+    if (objection === 'wait') return null;
+    if (objection !== null) {
+      // Declaring the master lost can take more members than the vote. The missing ones may have new addresses.
+      const lacksMembers = poll.isComplete && 1 + peers.length < membersNeeded(record);
+      if (!lacksMembers || !search.takesHints(step, [own, ...peers])) return objection;
+      this.#beginPreVote(step);
+      return null;
+    }
     if (mayFindMore && search.awaitsCopy(step, answers)) return this.#backOff(step, search.postpone());
     this.#beginVote(step, tally, term, circumstances);
     return null;

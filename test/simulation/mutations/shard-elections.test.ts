@@ -5,6 +5,7 @@ import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/sce
 import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-slots.js';
 import { ShardRole } from '../../../src/cluster/shard-elections/shard-role.js';
+import { MemberSearch } from '../../../src/failover/durable/member-search.js';
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
 import { SlotOwnership } from '../../../src/cluster/ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
@@ -23,8 +24,8 @@ const SLOW_MOVE = [
 /** m2 takes the slot, and m1 does not learn that. */
 const IN_DOUBT_MS = 1080;
 
-function planOf(faults: readonly Fault[]): Mutation['plan'] {
-  const topology = { replicas: [2, 2, 2], nodeTimeoutMs: 500, requiresFullCoverage: false };
+function planOf(faults: readonly Fault[], overrides = {}): Mutation['plan'] {
+  const topology = { replicas: [2, 2, 2], nodeTimeoutMs: 500, requiresFullCoverage: false, ...overrides };
   return (seed) =>
     asDurable(
       { ...clusterScenario(seed, faults, topology), latency: 0.5, syncLatency: 1, hasShardElections: true },
@@ -71,6 +72,16 @@ testMutations([
     apply: () => patch(ShardRole, 'isReplacedBy' as never, () => (() => false) as never),
     plan: planOf([at(500, 3400, { kind: 'replacement', target: 'm1' })]),
     rules: ['liveness'],
+  },
+  {
+    name: 'the only replica asks a master that has moved at its former address alone',
+    apply: () => patch(MemberSearch, 'takesHints', () => () => false),
+    plan: planOf([at(500, 600, { kind: 'relocation', target: 'm1', keepsDisk: true })], {
+      replicas: [1, 1, 1],
+      persistence: 'aof-everysec',
+    }),
+    timings: 3,
+    rules: ['availability', 'liveness'],
   },
   {
     name: 'a winner keeps the epoch of its predecessor',
