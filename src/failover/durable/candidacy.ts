@@ -12,7 +12,7 @@ import { invariant } from './invariant.js';
 import { MemberSearch } from './member-search.js';
 import type { Campaign, Tally } from './policy.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
-import { answersNeeded, membersNeeded } from './quorum.js';
+import { answersNeeded } from './quorum.js';
 import type { GroupRandom, Step } from './steps.js';
 import {
   decideSuccession,
@@ -180,7 +180,7 @@ export class Candidacy {
     if (objection === 'wait') return null;
     if (objection !== null) {
       // Declaring the master lost can take more members than the vote. The missing ones may have new addresses.
-      const lacksMembers = poll.isComplete && 1 + peers.length < membersNeeded(record);
+      const lacksMembers = poll.isComplete && search.lacksMembers(peers);
       if (!lacksMembers || !search.takesHints(step, [own, ...peers])) return objection;
       this.#beginPreVote(step);
       return null;

@@ -12,6 +12,7 @@ import {
   type MemberAddress,
 } from './group-record.js';
 import type { Poll } from './poll.js';
+import { membersNeeded } from './quorum.js';
 import type { Step } from './steps.js';
 import type { MemberId } from './term.js';
 import { RESPONSE_MS } from './times.js';
@@ -57,6 +58,12 @@ export class MemberSearch {
     ].filter((address) => !hasAddress(asked, address));
     this.#hints = [...this.#hints, ...hints];
     return hints.length > 0;
+  }
+
+  /** Whether the candidate and the members that have answered are too few to serve. One member may answer at two addresses. */
+  lacksMembers(answers: readonly GroupAnswer[]): boolean {
+    const found = this.#others.filter(({ id }) => answers.some((each) => answersFor(each, id)));
+    return 1 + found.length < membersNeeded(this.record);
   }
 
   /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */
