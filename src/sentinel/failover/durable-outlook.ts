@@ -47,6 +47,11 @@ export function rankingOfAnswering(master: MonitoredMaster, ranking: Ranking): R
   };
 }
 
+export function hasEnoughAnswers(master: MonitoredMaster): boolean {
+  const { answers, needed } = countAnswers(master);
+  return answers >= needed;
+}
+
 function countAnswers(master: MonitoredMaster): { readonly answers: number; readonly needed: number } {
   // A master that has been replaced, or has lost its members, answers a candidate as well. A dead one does not.
   const answering = membersOf(master).filter(

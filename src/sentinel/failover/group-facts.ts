@@ -5,7 +5,7 @@ import type { NamedRefusal } from '../../failover/events.js';
 import type { LeadershipFacts, Succession } from '../../failover/leadership-steps.js';
 import { rankReplicas, type Ranking } from '../../failover/replica-ranking.js';
 import type { MonitoredMaster } from '../instances/master.js';
-import { rankingOfAnswering } from './durable-outlook.js';
+import { hasEnoughAnswers, rankingOfAnswering } from './durable-outlook.js';
 
 /** The facts for an election. Voters and ranking are computed on use, because most calls need neither. */
 export class GroupFacts implements ElectionFacts {
@@ -48,7 +48,7 @@ export class GroupFacts implements ElectionFacts {
   }
 
   get eligibleReplicas(): number {
-    return this.#answering.ranked.length;
+    return isOnlyCandidate(this.master, this.nowMs) ? 1 : this.#answering.ranked.length;
   }
 
   get refusals(): readonly NamedRefusal[] {
@@ -70,6 +70,13 @@ export function rankGroup(master: MonitoredMaster, nowMs: number, acceptsLoss = 
   );
   const limits = master.eligibilityLimits(nowMs);
   return rankReplicas(facts, acceptsLoss ? { ...limits, membersOnly: false } : limits);
+}
+
+/** Whether a durable group can get a master only by the promotion of the monitored server itself. */
+export function isOnlyCandidate(master: MonitoredMaster, nowMs: number): boolean {
+  return (
+    master.isStrandedMember(nowMs) && hasEnoughAnswers(master) && rankGroup(master, nowMs).ranked.length === 0
+  );
 }
 
 export function refusalsOf({ refused }: Ranking): NamedRefusal[] {

@@ -1,8 +1,10 @@
 /**
- * Makes the monitored server of a plain group the master again, after a hand-over that the sentinels have missed.
+ * Makes the monitored server the master again when it has become a replica, as after a switchover that the sentinels have missed.
  *
- * When a whole group stops, the master may hand over while no majority of sentinels runs. It then restarts as a replica. If its
+ * When a whole group stops, the master may switch over while no majority of sentinels runs. It then restarts as a replica. If its
  * successor stays down, a failover would promote another replica, which may have stopped earlier and lack writes.
+ *
+ * The members of a durable group prevent that loss themselves. There it is needed only if no other replica can take over.
  */
 import { ReplyError } from '../../client/reply.js';
 import type { Epoch } from '../../failover/epoch.js';
@@ -11,6 +13,7 @@ import { NOTHING } from '../configuration/persistent-state.js';
 import { GROUP_CHANGED } from '../hello.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
+import { isOnlyCandidate } from './group-facts.js';
 import { saveRole } from './orders.js';
 
 /** The leader keeps its lead for this time, in which all sentinels read the new role. */
@@ -22,15 +25,15 @@ export type ReinstatementContext = Pick<
 >;
 
 export class Reinstatement {
-  /** For a server that an attempt has left a replica: since when it has had that role. It gets no second attempt. */
+  /** For a server that an attempt has left a replica: since when it has had that role. In a plain group it gets no second attempt. */
   readonly #failed = new WeakMap<MonitoredMaster, number>();
 
   constructor(private readonly sentinel: ReinstatementContext) {}
 
   isDue(master: MonitoredMaster): boolean {
-    return (
-      this.#failed.get(master) !== master.reportedRoleSinceMs && master.isBestReplica(this.sentinel.nowMs())
-    );
+    const nowMs = this.sentinel.nowMs();
+    if (master.isDurable) return isOnlyCandidate(master, nowMs);
+    return this.#failed.get(master) !== master.reportedRoleSinceMs && master.isBestReplica(nowMs);
   }
 
   /** @param done not called if another configuration has come meanwhile */
@@ -38,9 +41,10 @@ export class Reinstatement {
     const { log, platform, store } = this.sentinel;
     const isCurrent = (): boolean =>
       this.sentinel.isWatched(master) && master.configEpoch === epoch && master.leadership === null;
-    log.warning(
-      `${master.name}: the monitored server follows a server that is down, and has the most data. It becomes the master again.`,
-    );
+    const reason = master.isDurable
+      ? 'is a replica, and no other server can take over'
+      : 'follows a server that is down, and has the most data';
+    log.warning(`${master.name}: the monitored server ${reason}. It becomes the master again.`);
     // A sentinel that is away may have adopted the successor. Its configuration must lose against this one.
     master.configEpoch = epoch;
     store.save((isSaved) => {

@@ -181,8 +181,7 @@ export class MonitoredMaster extends ServerInstance {
 
   /** Whether this server answers as a replica of a server of its plain group that is down, and has more data than the others. */
   isBestReplica(nowMs: number): boolean {
-    if (this.isDurable || this.priority === 0 || !this.link.isUp) return false;
-    if (this.link.suspicion.isOverdue(nowMs, this.downAfterMs)) return false;
+    if (this.isDurable || !this.mayBePromoted(nowMs)) return false;
     const replicas = [...this.replicas.values()];
     if (!replicas.some(({ suspected, address }) => suspected && this.follows(address))) return false;
     const generation = this.lineage.generationOf(this.replicationIds, true);
@@ -190,6 +189,16 @@ export class MonitoredMaster extends ServerInstance {
       const { suspected, dataGeneration, offset } = replica.facts(nowMs, 0);
       return suspected || (dataGeneration <= generation && offset < this.offset);
     });
+  }
+
+  /** Whether this server is a member of a durable group that may take over, and has been a replica for so long that it is suspected. */
+  isStrandedMember(nowMs: number): boolean {
+    if (!this.isDurable || this.durable?.isMember !== true || !this.mayBePromoted(nowMs)) return false;
+    return nowMs >= (this.wrongRoleDueMs() ?? Infinity) && !this.isStranger(this) && this.successor === null;
+  }
+
+  private mayBePromoted(nowMs: number): boolean {
+    return this.priority !== 0 && this.link.isUp && !this.link.suspicion.isOverdue(nowMs, this.downAfterMs);
   }
 
   private get leadingReplica(): Replica | null {

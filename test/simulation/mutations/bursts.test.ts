@@ -2,6 +2,7 @@
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
+import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
 import { BareGroup } from '../../support/bare-group.js';
 import type { Burst } from '../bursts/plans.js';
 import { BurstRun } from '../bursts/run.js';
@@ -70,3 +71,29 @@ testMutationsWith(restartAfterCampaign, [
     rules: ['majority-serves'],
   },
 ]);
+
+/** The sentinels miss the switchover from `a` to `c`, and then `c` dies. They still monitor `a`, and `b` has priority 0. */
+const missedSwitchover: Runner<{ readonly isBehind: boolean }> = ({ isBehind }) => {
+  const group = new BareGroup({ shape: 'sentinels', fsync: 'always', barred: 'b' });
+  const reconnectSentinels = group.cut('xy', 'abc');
+  group.send('a', ['FAILOVER', 'TO', group.address('c'), 6379], () => undefined);
+  group.untilHolds(() => group.masters.join() === 'c');
+  group.send('b', ['REPLICAOF', group.address('c'), 6379], () => undefined);
+  group.untilHolds(() => group.stateOf('c')?.survivesFailure === true);
+  if (isBehind) group.cut('a', 'c');
+  group.write();
+  group.advance(100);
+  group.each('c', 'kill');
+  reconnectSentinels();
+  return group.takesWrite(40_000) ? null : { rule: 'majority-serves', report: group.describe() };
+};
+
+testMutationsWith(
+  missedSwitchover,
+  [false, true].map((isBehind) => ({
+    name: `sentinels never promote the monitored server, which ${isBehind ? 'lacks' : 'has'} the last write`,
+    apply: () => patch(Reinstatement, 'isDue', () => () => false),
+    plan: () => ({ isBehind }),
+    rules: ['majority-serves'],
+  })),
+);
