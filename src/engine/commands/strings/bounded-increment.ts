@@ -42,6 +42,8 @@ class Options {
   timeAt = 0;
   persists = false;
   keepsTime = false;
+  /** Parsing has stopped early. If it has passed a bad increment, Redis reports that instead. */
+  hasSyntaxError = false;
 }
 
 /** The arithmetic of integers or of floats. */
@@ -51,6 +53,7 @@ interface Numbers<N> {
   /** Completes the errors for an argument, and is the error for a value. */
   readonly complaint: string;
   readonly valueError: string;
+  readonly overflowError: string;
   readonly zero: N;
   readonly one: N;
   readonly least: N;
@@ -60,6 +63,7 @@ interface Numbers<N> {
   readonly add: (first: N, second: N) => N;
   readonly negate: (number: N) => N;
   readonly isLess: (first: N, second: N) => boolean;
+  readonly isInRange: (number: N) => boolean;
   readonly format: (number: N) => string;
   readonly write: (client: Client, number: N) => void;
 }
@@ -71,6 +75,7 @@ const INTEGERS: Numbers<Integer> = {
   variant: StringVariant.AsGiven,
   complaint: 'is not an integer or out of range',
   valueError: NOT_AN_INTEGER,
+  overflowError: 'ERR applied increment would overflow',
   zero: 0,
   one: 1,
   least: INT64_MIN,
@@ -84,6 +89,7 @@ const INTEGERS: Numbers<Integer> = {
   },
   negate: (number) => -number,
   isLess: (first, second) => first < second,
+  isInRange: (number) => typeof number === 'number' || (number >= INT64_MIN && number <= INT64_MAX),
   format: String,
   write: ({ reply }, number) =>
     typeof number === 'number' ? reply.integer(number) : reply.bigInteger(number),
@@ -91,8 +97,8 @@ const INTEGERS: Numbers<Integer> = {
 
 type Finite = Exclude<LongDouble, 'infinite'>;
 
-/** Infinity stands for the greatest long double, with its sign. */
 const GREATEST_FLOAT: Finite = { mantissa: 2n ** 64n - 1n, exponent: 16320 };
+/** Stands for infinity, so that it can be compared. */
 const BEYOND_FLOATS: Finite = { mantissa: 1n, exponent: 16384 };
 
 const FLOATS: Numbers<Finite> = {
@@ -100,6 +106,7 @@ const FLOATS: Numbers<Finite> = {
   variant: StringVariant.Text,
   complaint: 'is not a valid float',
   valueError: NOT_A_FLOAT,
+  overflowError: 'ERR applied increment would be Infinity',
   zero: { mantissa: 0n, exponent: 0 },
   one: { mantissa: 1n, exponent: 0 },
   least: negateFloat(GREATEST_FLOAT),
@@ -108,10 +115,11 @@ const FLOATS: Numbers<Finite> = {
   of: (entry) => (entry.length > LONGEST_FLOAT ? null : floatIn(textOf(entry))),
   add(first, second) {
     const sum = addLongDoubles(first, second);
-    return sum !== 'infinite' ? sum : first.mantissa < 0n ? negateFloat(BEYOND_FLOATS) : BEYOND_FLOATS;
+    return sum !== 'infinite' ? sum : infinity((isFiniteFloat(second) ? first : second).mantissa < 0n);
   },
   negate: negateFloat,
   isLess: (first, second) => FLOATS.add(first, negateFloat(second)).mantissa < 0n,
+  isInRange: isFiniteFloat,
   format: formatLongDouble,
   write({ reply }, number) {
     if (reply.protocol === 2) reply.bulk(formatLongDouble(number));
@@ -125,19 +133,26 @@ function negateFloat({ mantissa, exponent }: Finite): Finite {
 
 function floatIn(text: string): Finite | null {
   const number = parseLongDouble(text);
-  return number !== 'infinite' ? number : text.startsWith('-') ? FLOATS.least : GREATEST_FLOAT;
+  return number !== 'infinite' ? number : infinity(text.startsWith('-'));
+}
+
+function infinity(isNegative: boolean): Finite {
+  return isNegative ? negateFloat(BEYOND_FLOATS) : BEYOND_FLOATS;
+}
+
+function isFiniteFloat({ mantissa, exponent }: Finite): boolean {
+  return mantissa === 0n || exponent < BEYOND_FLOATS.exponent;
 }
 
 function increx(client: Client, request: Request): void {
   const options = parseOptions(request);
-  if (options === null) client.reply.error(SYNTAX_ERROR);
-  else if (options.isFloat) increment(client, request, options, FLOATS);
+  if (options.isFloat) increment(client, request, options, FLOATS);
   else increment(client, request, options, INTEGERS);
 }
 
-function parseOptions(request: Request): Options | null {
+function parseOptions(request: Request): Options {
   const options = new Options();
-  for (let i = 2; i < request.count; i++) {
+  for (let i = 2; i < request.count && !options.hasSyntaxError; i++) {
     const hasValue = i + 1 < request.count;
     const mayExpire = options.form === null && !options.persists;
     if (hasValue && options.stepAt === 0 && (request.isWord(i, 'byint') || request.isWord(i, 'byfloat'))) {
@@ -150,7 +165,7 @@ function parseOptions(request: Request): Options | null {
     else if (mayExpire && !options.keepsTime && request.isWord(i, 'persist')) options.persists = true;
     else if (hasValue && mayExpire && (options.form = expireFormAt(request, i)) !== null)
       options.timeAt = ++i;
-    else return null;
+    else options.hasSyntaxError = true;
   }
   return options;
 }
@@ -158,30 +173,33 @@ function parseOptions(request: Request): Options | null {
 function increment<N>(client: Client, request: Request, options: Options, numbers: Numbers<N>): void {
   const { reply } = client;
   const { stepAt, lowAt, highAt, form } = options;
-  const { isLess, least, greatest, complaint } = numbers;
+  const { isLess, isInRange, least, greatest, complaint } = numbers;
   const step = stepAt === 0 ? numbers.one : numbers.at(request, stepAt);
   if (step === null) return reply.error(`ERR Increment ${complaint}`);
-  if (options.isFloat && (step === least || step === greatest))
-    return reply.error('ERR BYFLOAT increment cannot be Infinity');
+  if (!isInRange(step)) return reply.error('ERR BYFLOAT increment cannot be Infinity');
+  if (options.hasSyntaxError) return reply.error(SYNTAX_ERROR);
   const low = lowAt === 0 ? least : numbers.at(request, lowAt);
   if (low === null) return reply.error(`ERR LBOUND ${complaint}`);
   const high = highAt === 0 ? greatest : numbers.at(request, highAt);
   if (high === null) return reply.error(`ERR UBOUND ${complaint}`);
-  if (lowAt !== 0 && isLess(high, low)) return reply.error("ERR LBOUND can't be greater than UBOUND");
+  if (lowAt + highAt !== 0 && isLess(high, low))
+    return reply.error("ERR LBOUND can't be greater than UBOUND");
   if (options.keepsTime && form === null) return reply.error('ERR ENX flag requires an expiration');
   const atMs = form === null ? null : expireTimeAt(client, request, options.timeAt, form, true);
   const entry = client.database.at(request, 1);
   if (Number.isNaN(atMs) || !replaceAsString(client, entry)) return;
   const current = entry.exists ? numbers.of(entry) : numbers.zero;
   if (current === null) return reply.error(numbers.valueError);
-  if (options.isFloat && (current === least || current === greatest))
-    return reply.error('ERR value cannot be Infinity');
+  if (!isInRange(current)) return reply.error('ERR value cannot be Infinity');
   const sum = numbers.add(current, step);
-  const bounded = isLess(sum, low) ? low : isLess(high, sum) ? high : sum;
-  const isRefused = bounded !== sum && !options.saturates;
+  // An overflow exceeds even an infinite bound.
+  const overflows = !isInRange(sum);
+  const isBelow = isLess(sum, overflows ? numbers.zero : low);
+  const isAbove = overflows || isLess(high, sum);
+  const bounded = isBelow ? low : isAbove ? high : sum;
+  const isRefused = (isBelow || isAbove) && !options.saturates;
   const applied = isRefused ? numbers.zero : numbers.add(bounded, numbers.negate(current));
-  if (isLess(applied, least) || isLess(greatest, applied))
-    return reply.error('ERR applied increment would overflow');
+  if (!isInRange(applied) || !(isRefused || isInRange(bounded))) return reply.error(numbers.overflowError);
   reply.arrayHeader(2);
   numbers.write(client, isRefused ? current : bounded);
   numbers.write(client, applied);

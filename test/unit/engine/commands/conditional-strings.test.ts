@@ -1,5 +1,6 @@
 /** The string commands of Redis 8 and Valkey 9. Their replies are compared in test/differential. */
 import { expect, test } from 'vitest';
+import { errorReply } from '../../../support/resp.js';
 import { TestServer } from '../../../support/test-server.js';
 
 // Replies of Redis 8.8, for each way in which XXH3 treats a length.
@@ -47,4 +48,18 @@ test.each([
   const client = server.connect();
   client.call('SET', 'k', 1, 'EX', 100);
   expect(server.propagatedBy(() => client.call(...command.split(' ')))).toEqual(expected);
+});
+
+// Replies of Redis 8.8. Random commands seldom draw these.
+test.each([
+  ['BYFLOAT 0 LBOUND inf SATURATE', "ERR LBOUND can't be greater than UBOUND"],
+  ['BYFLOAT 0 UBOUND -inf', "ERR LBOUND can't be greater than UBOUND"],
+  ['BYFLOAT 1 LBOUND inf UBOUND inf SATURATE', 'ERR applied increment would be Infinity'],
+  ['BYFLOAT inf unknown', 'ERR BYFLOAT increment cannot be Infinity'],
+  ['BYINT x unknown', 'ERR Increment is not an integer or out of range'],
+  ['unknown BYINT x', 'ERR syntax error'],
+])('INCREX k %s is refused', (options, text) => {
+  const client = new TestServer().connect();
+  expect(client.call('INCREX', 'k', ...options.split(' '))).toEqual(errorReply(text));
+  expect(client.call('EXISTS', 'k')).toBe(0);
 });
