@@ -37,8 +37,14 @@ const DATA_COMMANDS: readonly Difference[] = [
   },
   {
     oracles: ['valkey9'],
-    reason: 'Its BITCOUNT takes a start without an end, and checks the unit before the end.',
-    subjects: [/^bitcount \S* \S*$/i, /^bitcount \S* \S* \S* (?!(bit|byte)$)\S*$/i],
+    reason: 'Its BITCOUNT takes a start without an end.',
+    subjects: [/^bitcount \S* \S*$/i],
+  },
+  {
+    oracles: ['valkey9'],
+    reason: 'Its BITCOUNT checks the unit before the end.',
+    subjects: [/^bitcount /i],
+    theirs: /ERR syntax error/,
   },
   {
     oracles: ['redis'],

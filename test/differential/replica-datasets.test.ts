@@ -12,6 +12,8 @@ import type { RandomCommand } from './random/arguments.js';
 const SEQUENCES_PER_GROUP = 20;
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
 const LIMIT_MS = 20_000;
+/** A stock master extends the string even if all of these writes fail, and then replicates nothing. */
+const LOST_BY_STOCK = /^bitfield .*overflow fail/i;
 
 describe.each(ORACLES)('with %s, after random commands to the master', (oracle) => {
   needs(oracle);
@@ -43,7 +45,10 @@ describe.each(ORACLES)('with %s, after random commands to the master', (oracle) 
         await until(async () => `${String(await replica.call('role'))}`.includes('connected'));
         const property = (command: Arbitrary<RandomCommand>): Promise<void> =>
           fc.assert(
-            fc.asyncProperty(sequencesFor(oracle, command), async (commands) => {
+            fc.asyncProperty(sequencesFor(oracle, command), async (drawn) => {
+              const commands = drawn.filter(
+                (each) => masterProgram === 'Vedette' || !LOST_BY_STOCK.test(each.join(' ')),
+              );
               // Each sequence begins with an empty dataset and outside a transaction.
               await master.bytesOf([['reset'], ['flushall'], ...commands, ['reset']]);
               expect(await master.call('wait', '1', String(LIMIT_MS))).toBe(1);
