@@ -37,8 +37,6 @@ export class Links {
 
   /** The evidence is enough against a voluntary change to this member. */
   isSuspect(name: MemberName): boolean {
-    const isDoubtful = (link?: LinkReport): boolean =>
-      link !== undefined && (link.state !== 'up' || link.stalls > 1);
     return this.atMajority(name, (other) => Number(isDoubtful(this.link(other, name)))) > 0;
   }
 
@@ -86,6 +84,11 @@ export class Links {
     const values = this.voters.filter((other) => other !== name).map(valueAt);
     return values.sort((a, b) => b - a).at(majorityOf(this.voters.length) - 1) ?? 0;
   }
+}
+
+/** A healthy link stalls now and then, when jitter and a slow fsync add up. */
+export function isDoubtful(link: LinkReport | undefined): boolean {
+  return link !== undefined && (link.state !== 'up' || link.stalls > 1);
 }
 
 function harmOf(link: LinkReport | undefined): number {

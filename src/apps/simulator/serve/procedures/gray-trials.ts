@@ -1,6 +1,7 @@
 /** A healthy group, or the first shard of a cluster, gets a half-broken link or clock (gray-faults.ts). */
 import { ClientConnection } from '../../../../client/connection.js';
 import type { Reply } from '../../../../client/reply.js';
+import { isDoubtful } from '../../../../member/decisions/links.js';
 import { addressOf, parseMemberName } from '../../../../member/model/member-list.js';
 import { HEARTBEAT_MS, LINK_WINDOW_MS } from '../../../../member/times.js';
 import { between } from '../../plan/draw.js';
@@ -42,7 +43,7 @@ class Trial {
 
   get areLinksSound(): boolean {
     return this.hosts.every(
-      (host) => this.steps.world.machine(host).member?.report.fitness?.links?.length === 0,
+      (host) => this.steps.world.machine(host).member?.report.fitness?.links?.some(isDoubtful) === false,
     );
   }
 
