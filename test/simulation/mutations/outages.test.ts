@@ -1,23 +1,37 @@
 /** Deliberate faults after which a group that could serve does not. */
 import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed.js';
 import { LogStall } from '../../../src/engine/server/log-stall.js';
+import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
 import {
   masterDiskHangs,
   masterFollowsEmptyReplica,
   shardMasterDiskHangs,
 } from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
-import { testMutations } from './mutation.js';
+import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 
 const ignoreStalls = (): Patch[] => patch(LogStall, 'noteWaiting', () => () => undefined);
 
-testMutations([
+/** Stock sentinels never promote the server that they monitor, so the servers must manage without that. */
+const withoutReinstatement: typeof simulate = (plan) => {
+  const patches = patch(Reinstatement, 'isDue', () => () => false);
+  try {
+    return simulate(plan);
+  } finally {
+    for (const each of patches) each.remove();
+  }
+};
+
+testMutationsWith(withoutReinstatement, [
   {
     name: 'a replica that sentinels pass over waits for an order although it has the longest history',
     apply: () => patch(PassedOverCampaign, 'needsMaster' as never, (() => () => false) as never),
     plan: masterFollowsEmptyReplica,
     rules: ['availability'],
   },
+]);
+
+testMutations([
   {
     name: 'a durable master whose fsync hangs answers sentinels',
     apply: ignoreStalls,

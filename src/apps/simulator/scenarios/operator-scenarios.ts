@@ -108,7 +108,7 @@ export function powerFailsWithReplicasAhead(seed: string): Plan {
   );
 }
 
-/** The master is told to follow its only replica, which has just lost its data. Sentinels never promote the server that they take for the master. */
+/** The master is told to follow its only replica, which has just lost its data. Stock sentinels never promote the server that they take for the master. */
 export function masterFollowsEmptyReplica(seed: string): Plan {
   const faults = [
     at(1000, 100, { kind: 'kill', target: 'server-2' }),
