@@ -21,8 +21,8 @@ function filesOf(mode: string, project: Project): string[] {
 }
 
 /**
- * Gives tests the modules of dist/ for those of src/. Node loads them once for all files of a worker. Vitest would
- * compile and run several hundred modules again for each file.
+ * Gives tests the modules of dist/ for those of src/ and test/simulator/. Node loads them once for all files of a worker.
+ * Vitest would compile and run several hundred modules again for each file.
  */
 const builtModules: Plugin = {
   name: 'built-modules',
@@ -30,6 +30,7 @@ const builtModules: Plugin = {
   resolveId(specifier, importer) {
     if (importer === undefined || !specifier.startsWith('.')) return null;
     const [top, ...below] = relative(ROOT, resolve(dirname(importer), specifier)).split(sep);
+    if (top === 'test' && below[0] === 'simulator') return join(ROOT, 'dist', ...below);
     // In dist/, the entries of the package load a bundle, whose classes are other ones.
     return top === 'src' && below.length > 1 ? join(ROOT, 'dist', ...below) : null;
   },

@@ -13,12 +13,14 @@ import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
 import { writeLicences } from './build/licences.mjs';
 import { bundlePage, copyChartLibrary } from './build/page.mjs';
 import { writeSbom } from './build/sbom.mjs';
+import { compileSimulator } from './build/simulator.mjs';
 import { describeTypes } from './build/types.mjs';
 
 const startedAtMs = Date.now();
 
 compile();
 await compileKernels();
+await compileSimulator();
 describeTypes();
 copyChartLibrary();
 export const isBundled = await bundle();

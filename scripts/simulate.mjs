@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 const dist = new URL('../dist/', import.meta.url);
 if (existsSync(fileURLToPath(dist))) {
-  const { runSimulator } = await import(new URL('apps/simulator/program.js', dist));
+  const { runSimulator } = await import(new URL('simulator/program.js', dist));
   const { createNodePlatform } = await import(new URL('base/platform/node/index.js', dist));
   const { createNodeTerminal } = await import(new URL('base/platform/node/terminal.js', dist));
   process.exit(runSimulator(createNodePlatform(), createNodeTerminal(), process.argv.slice(2)));

@@ -71,7 +71,7 @@ function instrument(path) {
 
 async function simulate() {
   const load = (path) => import(pathToFileURL(join(copy, 'dist', path)).href);
-  const { runSimulator } = await load('apps/simulator/program.js');
+  const { runSimulator } = await load('simulator/program.js');
   const { createNodePlatform } = await load('base/platform/node/index.js');
   for (const batch of BATCHES) {
     const args = ['--kind', ...batch.split(' '), '--seeds', seeds, '--from', from, '--no-shrink'];

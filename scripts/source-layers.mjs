@@ -34,7 +34,7 @@ export const LAYERS = {
     ['silence'],
     ['supervision'],
   ],
-  'src/apps': [['vedette-cli', 'topologies'], ['vedette', 'simulator'], ['embedding']],
+  'src/apps': [['vedette-cli', 'topologies'], ['vedette'], ['embedding']],
 };
 
 /** Directories of pure decisions, which import no other directory and no package. */
@@ -60,7 +60,7 @@ export function importProblem(file, specifier) {
   const to = specifier.startsWith('.') ? segmentsOf(resolve(dirname(file), specifier)) : null;
   if (PURE.includes(from[0]) && to?.[0] !== from[0])
     return `src/${from[0]} is pure: it imports nothing from outside`;
-  if (to === null) return null;
+  if (to === null) return specifier.startsWith('.') ? 'src/ imports no file from outside' : null;
   const depth = from.findIndex((name, index) => name !== to[index]);
   const parent = ['src', ...from.slice(0, depth)].join('/');
   if (!(parent in LAYERS)) return null;

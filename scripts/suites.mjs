@@ -46,7 +46,7 @@ const DISTRIBUTED = within(
   'proxy/ client/ cluster/ sentinel/ failover/ replication/ instance/ member/',
   'base/multiplexing/ engine/server/ engine/persistence/ engine/key-transfer/',
 );
-const SIMULATOR = within('src', 'apps/simulator/ base/platform/virtual/ base/platform/knobs.ts');
+const SIMULATOR = ['test/simulator/', ...within('src', 'base/platform/virtual/ base/platform/knobs.ts')];
 
 /**
  * `guards` has the beginnings of the paths that a part tests in depth. They are among its own files (passed-parts.mjs).

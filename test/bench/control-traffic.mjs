@@ -3,7 +3,7 @@
  *
  *   npm run bench -- control-traffic [--machines 12] [--shards 48] [--seconds 10]
  */
-import { ServedWorld } from '../../dist/apps/simulator/serve/served-world.js';
+import { ServedWorld } from '../../dist/simulator/serve/served-world.js';
 import { ConnectionEnd } from '../../dist/base/platform/virtual/network/connection-end.js';
 import { addressOf, shardPorts } from '../../dist/member/model/member-list.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../dist/member/times.js';

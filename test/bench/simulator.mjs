@@ -5,10 +5,10 @@
  *
  *   npm run bench -- simulator [--minutes 30] [--seeds 40] [--from 1]
  */
-import { drawPlan } from '../../dist/apps/simulator/plan/draw-plan.js';
-import { RUN_KINDS } from '../../dist/apps/simulator/plan/plan.js';
-import { run } from '../../dist/apps/simulator/run/run.js';
-import { SimulatedSentinels } from '../../dist/apps/simulator/world/simulated-sentinels.js';
+import { drawPlan } from '../../dist/simulator/plan/draw-plan.js';
+import { RUN_KINDS } from '../../dist/simulator/plan/plan.js';
+import { run } from '../../dist/simulator/run/run.js';
+import { SimulatedSentinels } from '../../dist/simulator/world/simulated-sentinels.js';
 import { readOptions } from './support/harness.mjs';
 
 const options = readOptions({ minutes: 30, seeds: 40, from: 1 });

@@ -4,7 +4,7 @@ import { BackupError } from '../../src/operations/backup/errors.js';
 import { readCatalog } from '../../src/operations/backup/format/catalog.js';
 import { timelineOf } from '../../src/operations/backup/format/timeline.js';
 import type { SeededRandom } from '../../src/base/platform/virtual/seeded-random.js';
-import type { SimulatedWorld } from '../../src/apps/simulator/world/simulated-world.js';
+import type { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { PORT } from '../support/cluster-world.js';
 import { MemoryPlace } from '../support/memory-place.js';
 import { ReshardingWorld, SLOT, TAG } from '../support/resharding.js';

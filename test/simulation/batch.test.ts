@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
-import { runSimulator } from '../../src/apps/simulator/program.js';
+import { runSimulator } from '../simulator/program.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

@@ -1,12 +1,9 @@
 /** Plans of durable groups: their clients must see one history, and the checkers must see when they do not. */
 import { expect, it, vi } from 'vitest';
-import { drawDurablePlan } from '../../src/apps/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../src/apps/simulator/plan/families/index.js';
-import { run } from '../../src/apps/simulator/run/run.js';
-import {
-  cutOffScenario,
-  masterAloneWithLogScenario,
-} from '../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { drawDurablePlan } from '../simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../simulator/plan/families/index.js';
+import { run } from '../simulator/run/run.js';
+import { cutOffScenario, masterAloneWithLogScenario } from '../simulator/scenarios/durable-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

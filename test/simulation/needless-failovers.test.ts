@@ -1,6 +1,6 @@
 /** Writes under conditions that are bad, but no failure. The time is virtual. */
 import { expect, test } from 'vitest';
-import type { ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import type { ServedWorld } from '../simulator/serve/served-world.js';
 import { formed, THREE } from '../support/served-calls.js';
 import { Counter, DEFAULT_TIMES, termAt } from '../support/silent-machines.js';
 

@@ -1,21 +1,21 @@
 /** An operator's work in the simulator: the named scenarios, and how families of faults are added to plans. */
 import { describe, expect, it, vi } from 'vitest';
-import { drawDurablePlan } from '../../src/apps/simulator/plan/draw-durable-plan.js';
-import { drawPlan } from '../../src/apps/simulator/plan/draw-plan.js';
-import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
+import { drawDurablePlan } from '../simulator/plan/draw-durable-plan.js';
+import { drawPlan } from '../simulator/plan/draw-plan.js';
+import { drawServedPlan } from '../simulator/plan/draw-served-plan.js';
 import {
   FAMILIES,
   MEMBER_FAMILIES,
   withOperator,
   withServedOperator,
-} from '../../src/apps/simulator/plan/families/index.js';
-import { RUN_KINDS, type Plan } from '../../src/apps/simulator/plan/plan.js';
-import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
-import { shrink } from '../../src/apps/simulator/report/shrink.js';
-import { run, type RunOutcome } from '../../src/apps/simulator/run/run.js';
-import { durableScenario } from '../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { operatorScenarios } from '../../src/apps/simulator/scenarios/operator-scenarios.js';
-import { at } from '../../src/apps/simulator/scenarios/scenarios.js';
+} from '../simulator/plan/families/index.js';
+import { RUN_KINDS, type Plan } from '../simulator/plan/plan.js';
+import { outcomeReport } from '../simulator/report/outcome-report.js';
+import { shrink } from '../simulator/report/shrink.js';
+import { run, type RunOutcome } from '../simulator/run/run.js';
+import { durableScenario } from '../simulator/scenarios/durable-scenarios.js';
+import { operatorScenarios } from '../simulator/scenarios/operator-scenarios.js';
+import { at } from '../simulator/scenarios/scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

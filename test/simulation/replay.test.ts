@@ -1,8 +1,8 @@
 /** A run depends only on its plan: the same plan gives the same events, with logs or without. */
 import { describe, expect, it, vi } from 'vitest';
-import { drawPlan } from '../../src/apps/simulator/plan/draw-plan.js';
-import { RUN_KINDS, type Plan } from '../../src/apps/simulator/plan/plan.js';
-import { run } from '../../src/apps/simulator/run/run.js';
+import { drawPlan } from '../simulator/plan/draw-plan.js';
+import { RUN_KINDS, type Plan } from '../simulator/plan/plan.js';
+import { run } from '../simulator/run/run.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });

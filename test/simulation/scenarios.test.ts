@@ -1,9 +1,9 @@
 /** The named scenarios: known causes of split brains and lost writes. No scenario may break a rule. */
 import { describe, expect, it, vi } from 'vitest';
-import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
-import { run, type RunOutcome } from '../../src/apps/simulator/run/run.js';
-import { timelineLine } from '../../src/apps/simulator/report/timeline.js';
-import { scenarios } from '../../src/apps/simulator/scenarios/scenarios.js';
+import { outcomeReport } from '../simulator/report/outcome-report.js';
+import { run, type RunOutcome } from '../simulator/run/run.js';
+import { timelineLine } from '../simulator/report/timeline.js';
+import { scenarios } from '../simulator/scenarios/scenarios.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });

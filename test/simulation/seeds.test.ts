@@ -1,9 +1,9 @@
 /** Runs fixed seeds of each kind. A failure prints the command that repeats it. */
 import { describe, it, vi } from 'vitest';
-import { drawDurablePlan } from '../../src/apps/simulator/plan/draw-durable-plan.js';
-import { drawPlan } from '../../src/apps/simulator/plan/draw-plan.js';
-import { withOperator } from '../../src/apps/simulator/plan/families/index.js';
-import { RUN_KINDS, type Plan } from '../../src/apps/simulator/plan/plan.js';
+import { drawDurablePlan } from '../simulator/plan/draw-durable-plan.js';
+import { drawPlan } from '../simulator/plan/draw-plan.js';
+import { withOperator } from '../simulator/plan/families/index.js';
+import { RUN_KINDS, type Plan } from '../simulator/plan/plan.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

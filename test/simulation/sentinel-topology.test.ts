@@ -1,7 +1,7 @@
 /** The start of a topology with sentinels. */
 import { expect, it } from 'vitest';
-import { SimulatedSentinelTopology } from '../../src/apps/simulator/run/sentinel-topology.js';
-import { sentinelScenario } from '../../src/apps/simulator/scenarios/scenarios.js';
+import { SimulatedSentinelTopology } from '../simulator/run/sentinel-topology.js';
+import { sentinelScenario } from '../simulator/scenarios/scenarios.js';
 
 it('a topology is complete even if its first master is replaced during the start', () => {
   const topology = new SimulatedSentinelTopology(

@@ -1,20 +1,20 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
-import { FOR_GOOD, type Fault, type Procedure } from '../../src/apps/simulator/faults/fault.js';
-import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
-import { drawShardedPlan } from '../../src/apps/simulator/plan/draw-sharded-plan.js';
-import { withServedOperator } from '../../src/apps/simulator/plan/families/index.js';
-import type { PlannedMembers, ServedPlan } from '../../src/apps/simulator/plan/plan.js';
-import type { Coverage } from '../../src/apps/simulator/report/coverage.js';
-import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
-import { run } from '../../src/apps/simulator/run/run.js';
-import { at } from '../../src/apps/simulator/scenarios/scenarios.js';
+import { FOR_GOOD, type Fault, type Procedure } from '../simulator/faults/fault.js';
+import { drawServedPlan } from '../simulator/plan/draw-served-plan.js';
+import { drawShardedPlan } from '../simulator/plan/draw-sharded-plan.js';
+import { withServedOperator } from '../simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../simulator/plan/plan.js';
+import type { Coverage } from '../simulator/report/coverage.js';
+import { outcomeReport } from '../simulator/report/outcome-report.js';
+import { run } from '../simulator/run/run.js';
+import { at } from '../simulator/scenarios/scenarios.js';
 import {
   namedScenario,
   SERVED_SCENARIOS,
   servedScenario,
   type ServedScenarioName,
-} from '../../src/apps/simulator/scenarios/served-scenarios.js';
+} from '../simulator/scenarios/served-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 import { withVotesOfMasters } from './mutations/votes-of-masters.js';
 

@@ -1,9 +1,9 @@
 /** What the rule `slot-owners` allows while a slot moves. */
 import { expect, it, vi } from 'vitest';
-import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
-import { run } from '../../src/apps/simulator/run/run.js';
-import { ALL_STEPS } from '../../src/apps/simulator/run/slot-move.js';
-import { at, clusterScenario } from '../../src/apps/simulator/scenarios/scenarios.js';
+import { outcomeReport } from '../simulator/report/outcome-report.js';
+import { run } from '../simulator/run/run.js';
+import { ALL_STEPS } from '../simulator/run/slot-move.js';
+import { at, clusterScenario } from '../simulator/scenarios/scenarios.js';
 
 // The run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });

@@ -1,9 +1,9 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
 import { ROTATION_MS } from '../../src/member/times.js';
-import { CLIENT_MISTAKES, type ClientMistakeName } from '../../src/apps/simulator/serve/client-mistakes.js';
-import { MISTAKES, type MistakeName } from '../../src/apps/simulator/serve/mistakes.js';
-import { PASSWORD } from '../../src/apps/simulator/serve/served-world.js';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../simulator/serve/client-mistakes.js';
+import { MISTAKES, type MistakeName } from '../simulator/serve/mistakes.js';
+import { PASSWORD } from '../simulator/serve/served-world.js';
 import { call, formed } from '../support/served-calls.js';
 import { clientContradictions, servedContradictions, statusAt } from './verdict/served-experiment.js';
 

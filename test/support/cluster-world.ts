@@ -5,13 +5,9 @@
 import type { Slot } from '../../src/cluster/view/slots.js';
 import type { FailoverEvent } from '../../src/failover/events.js';
 import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
-import {
-  NODE_PORT,
-  SimulatedCluster,
-  type ReportedEvent,
-} from '../../src/apps/simulator/world/simulated-cluster.js';
+import { NODE_PORT, SimulatedCluster, type ReportedEvent } from '../simulator/world/simulated-cluster.js';
 
-export { BUS_PORT } from '../../src/apps/simulator/world/simulated-cluster.js';
+export { BUS_PORT } from '../simulator/world/simulated-cluster.js';
 export const PORT = NODE_PORT;
 
 export class ClusterWorld extends SimulatedCluster {

@@ -8,8 +8,9 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const BUILD = join(ROOT, 'scripts', 'build.mjs');
 
 export function setup(): void {
-  const names = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' });
-  const sources = [BUILD, ...names.map((name) => join(ROOT, 'src', name))];
+  const pathsIn = (directory: string): string[] =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => join(directory, name));
+  const sources = [BUILD, ...pathsIn(join(ROOT, 'src')), ...pathsIn(join(ROOT, 'test', 'simulator'))];
   const builtAtMs = statSync(join(ROOT, 'dist', 'index.cjs'), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (sources.some((path) => statSync(path).mtimeMs > builtAtMs)) {
     execFileSync(process.execPath, [BUILD], { stdio: 'inherit' });

@@ -1,5 +1,5 @@
 /** A durable group whose first master, `a`, is replaced while its log goes on. */
-import { differenceOf } from '../../src/apps/simulator/checkers/returned-data.js';
+import { differenceOf } from '../simulator/checkers/returned-data.js';
 import { BareGroup } from './bare-group.js';
 
 export type Words = readonly (string | number)[];

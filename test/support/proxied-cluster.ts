@@ -7,9 +7,9 @@ import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
 import { keySlot } from '../../src/base/resp/key-slot.js';
 import { GateRank } from '../../src/engine/server/dispatch/gates.js';
-import { ALL_STEPS, ownerOf, SlotOperator } from '../../src/apps/simulator/run/slot-move.js';
-import { moveWholeSlots } from '../../src/apps/simulator/run/whole-slot-move.js';
-import type { SimulatedWorld } from '../../src/apps/simulator/world/simulated-world.js';
+import { ALL_STEPS, ownerOf, SlotOperator } from '../simulator/run/slot-move.js';
+import { moveWholeSlots } from '../simulator/run/whole-slot-move.js';
+import type { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { ClusterWorld, PORT } from './cluster-world.js';
 import { encodeRequest, ErrorReply, parseReply, type TestReply } from './resp.js';
 

@@ -2,11 +2,7 @@
 import { createLogger } from '../../src/base/log/logger.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
-import {
-  MASTER_NAME,
-  SENTINEL_PORT,
-  SimulatedSentinels,
-} from '../../src/apps/simulator/world/simulated-sentinels.js';
+import { MASTER_NAME, SENTINEL_PORT, SimulatedSentinels } from '../simulator/world/simulated-sentinels.js';
 import { VirtualClient } from './proxied-cluster.js';
 
 export const MASTER = 'server-1';

@@ -1,8 +1,8 @@
 /** Runs the simulator as a test, which fails if a rule is broken. */
 import { expect } from 'vitest';
-import type { AnyPlan } from '../../src/apps/simulator/plan/plan.js';
-import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
-import { run } from '../../src/apps/simulator/run/run.js';
+import type { AnyPlan } from '../simulator/plan/plan.js';
+import { outcomeReport } from '../simulator/report/outcome-report.js';
+import { run } from '../simulator/run/run.js';
 
 /** @param replay the arguments of `npm run simulate` that repeat the run */
 export function expectNothingBroken(plan: AnyPlan, replay: string): void {

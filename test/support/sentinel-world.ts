@@ -8,7 +8,7 @@ import {
   MASTER_NAME,
   SimulatedSentinels,
   type SentinelSettings,
-} from '../../src/apps/simulator/world/simulated-sentinels.js';
+} from '../simulator/world/simulated-sentinels.js';
 
 export {
   MASTER_NAME,
@@ -16,7 +16,7 @@ export {
   SERVER_PORT,
   type Published,
   type SentinelSettings,
-} from '../../src/apps/simulator/world/simulated-sentinels.js';
+} from '../simulator/world/simulated-sentinels.js';
 
 export class SentinelWorld extends SimulatedSentinels {
   /** Starts a master, replicas and sentinels, and waits until all sentinels know the whole group. */

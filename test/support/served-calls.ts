@@ -1,7 +1,7 @@
 /** Forms groups of `vedette serve` in virtual time, and talks to them as a client. */
 import { ClientConnection } from '../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
-import { PASSWORD, ServedWorld, type ServedOptions } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld, type ServedOptions } from '../simulator/serve/served-world.js';
 
 export const THREE = { members: ['a', 'b', 'c'] };
 export const LIMIT_MS = 30_000;

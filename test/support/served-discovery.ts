@@ -1,7 +1,7 @@
 /** Port 26379 of members in virtual time, and the external replicas that it lists. */
 import { ClientConnection } from '../../src/client/connection.js';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import { PASSWORD, type ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../simulator/serve/served-world.js';
 import { connect, LIMIT_MS } from './served-calls.js';
 
 export const SENTINEL_PORT = 26379;

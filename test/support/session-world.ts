@@ -1,6 +1,6 @@
 /** Data servers in virtual time, and connections that speak to them as a proxy does. */
-import { basicServerLines, SERVER_PORT } from '../../src/apps/simulator/world/simulated-sentinels.js';
-import { SimulatedWorld } from '../../src/apps/simulator/world/simulated-world.js';
+import { basicServerLines, SERVER_PORT } from '../simulator/world/simulated-sentinels.js';
+import { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { MemoryConnection } from './replication-world.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 

@@ -1,8 +1,8 @@
 /** A group with `--shards` in virtual time: its layout, its slot moves, and a writer for each quarter of the slots. */
 import { expect } from 'vitest';
-import { listAt } from '../../src/apps/simulator/checkers/each-command-once.js';
-import { ServedClient } from '../../src/apps/simulator/serve/served-client.js';
-import { PASSWORD, type ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import { listAt } from '../simulator/checkers/each-command-once.js';
+import { ServedClient } from '../simulator/serve/served-client.js';
+import { PASSWORD, type ServedWorld } from '../simulator/serve/served-world.js';
 import type { Reply } from '../../src/client/reply.js';
 import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../../src/member/model/layout.js';
 import { parseMemberName, shardPorts } from '../../src/member/model/member-list.js';

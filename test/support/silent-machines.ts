@@ -1,7 +1,7 @@
 /** Members without `--down-after` in virtual time, and clients that measure their pauses. */
 import { ClientConnection } from '../../src/client/connection.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/times.js';
-import { PASSWORD, type ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../simulator/serve/served-world.js';
 
 export const DEFAULT_TIMES = { downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachines: true };
 

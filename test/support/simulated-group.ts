@@ -1,7 +1,7 @@
 /** The servers of one durable group in virtual time. */
 import { CommandLink } from '../../src/client/command-link.js';
 import type { Reply } from '../../src/client/reply.js';
-import { SimulatedSentinels } from '../../src/apps/simulator/world/simulated-sentinels.js';
+import { SimulatedSentinels } from '../simulator/world/simulated-sentinels.js';
 
 const DURABLE = ['min-replicas-to-acknowledge 1', 'appendonly no'];
 

@@ -1,7 +1,7 @@
 /** A group of the last release is upgraded member by member, while a client without retries writes. */
 import { describe, expect, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
-import { PASSWORD } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';

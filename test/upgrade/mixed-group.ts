@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
-import { ServedClient } from '../../src/apps/simulator/serve/served-client.js';
-import { PASSWORD, ServedWorld, type ServedOptions } from '../../src/apps/simulator/serve/served-world.js';
+import { ServedClient } from '../simulator/serve/served-client.js';
+import { PASSWORD, ServedWorld, type ServedOptions } from '../simulator/serve/served-world.js';
 import { builtRelease } from '../support/builds.mjs';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
 

@@ -1,7 +1,7 @@
 /** A member's own port for Sentinel clients, compared with the sentinels that members of 0.3.0 run. */
 import { expect, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import { PASSWORD, ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../simulator/serve/served-world.js';
 import { addExternalReplica, eventsAt, sentinelCall, untilFollowing } from '../support/served-discovery.js';
 import { connect, formed, THREE, untilReady } from '../support/served-calls.js';
 import { MixedGroup, worldOfRelease } from './mixed-group.js';

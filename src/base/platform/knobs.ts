@@ -1,6 +1,6 @@
 /**
  * The sizes of buffers, credits and batches at which the code takes another path. Real processes always use these defaults. The
- * simulator shrinks a random subset for each seed, so that small values reach those paths (apps/simulator/plan/families/knobs.ts).
+ * simulator shrinks a random subset for each seed, so that small values reach those paths (test/simulator/plan/families/knobs.ts).
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;

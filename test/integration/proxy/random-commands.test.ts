@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startProxy } from '../../../src/index.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
-import { between, oneOf } from '../../../src/apps/simulator/plan/draw.js';
+import { between, oneOf } from '../../simulator/plan/draw.js';
 import { startSentinelTopology } from '../../../src/apps/topologies/sentinel-topology.js';
 import { SEED } from '../../support/fixed-seeds.js';
 import { oracleEngine, ORACLES } from '../../support/oracles.js';

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startProxy } from '../../../src/index.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
-import { between, oneOf } from '../../../src/apps/simulator/plan/draw.js';
+import { between, oneOf } from '../../simulator/plan/draw.js';
 import { startSentinelTopology } from '../../../src/apps/topologies/sentinel-topology.js';
 import { SEED } from '../../support/fixed-seeds.js';
 import { CLOSED, RawClient } from '../../support/raw-client.js';

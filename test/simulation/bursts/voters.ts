@@ -1,7 +1,7 @@
 /** The servers and the witness of a burst on their virtual machines. `a` is the first master. */
 import { Witness } from '../../../src/member/controllers/witness.js';
 import { PeerPort } from '../../../src/member/peers/peer-port.js';
-import { SERVER_PORT, SimulatedSentinels } from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { SERVER_PORT, SimulatedSentinels } from '../../simulator/world/simulated-sentinels.js';
 import type { Burst } from './plans.js';
 
 export const WITNESS = 'w';

@@ -1,14 +1,14 @@
 /** A migration in virtual time, with the checker of its rule `one-writable-side`. */
 import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { SimulatedWorld } from '../../../src/apps/simulator/world/simulated-world.js';
+import type { SimulatedWorld } from '../../simulator/world/simulated-world.js';
 import { requestOf } from '../../../src/base/resp/command-writer.js';
 import type { MigrationContext, MigrationEvent } from '../../../src/operations/migration/context.js';
 import { Cutover } from '../../../src/operations/migration/cutover.js';
 import { MigrationFollower } from '../../../src/operations/migration/follow.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
 import { Side } from '../../../src/operations/migration/side.js';
-import { basicServerLines, SERVER_PORT } from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { basicServerLines, SERVER_PORT } from '../../simulator/world/simulated-sentinels.js';
 import { PORT } from '../../support/cluster-world.js';
 import { ReshardingWorld } from '../../support/resharding.js';
 

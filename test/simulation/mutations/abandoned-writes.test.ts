@@ -1,11 +1,11 @@
 /** A proxy that sends the commands of a client which has gone to the next master. */
 import { StrandedCommands } from '../../../src/proxy/in-flight/stranded-commands.js';
 import { Upstream } from '../../../src/proxy/links/upstream.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch, patchGetter } from './patch.js';
 

@@ -8,9 +8,9 @@ import { Successors } from '../../../src/replication/hand-over/successors.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
 import { Peer } from '../../../src/sentinel/instances/peer.js';
-import { ACTIVE_MASTER } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { at, clusterScenario, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { ACTIVE_MASTER } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch, patchGetter, type Patch } from './patch.js';
 

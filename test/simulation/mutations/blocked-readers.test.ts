@@ -2,11 +2,11 @@
 import { Job } from '../../../src/proxy/cluster/commands/job.js';
 import type { Part } from '../../../src/proxy/cluster/order/part.js';
 import { BlockedCommand } from '../../../src/proxy/state/blocked-command.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { PROXY } from '../../simulator/plan/server-names.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch, patchGetter } from './patch.js';
 

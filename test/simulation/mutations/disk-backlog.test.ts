@@ -5,7 +5,7 @@ import { SpanDecoder } from '../../../src/replication/disk-backlog/span-decoder.
 import { EditWriter } from '../../../src/replication/disk-backlog/stream-edits.js';
 import { History } from '../../../src/replication/history.js';
 import { forksOf } from '../../../src/replication/identity.js';
-import { at, replicationScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch } from './patch.js';
 

@@ -5,13 +5,13 @@ import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { allMembers } from '../../../src/failover/durable/group-record.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
-import { lastWritesAtPriorityZeroScenario } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { lastWritesAtPriorityZeroScenario } from '../../simulator/scenarios/durable-scenarios.js';
 import {
   masterCutFromReplicas,
   masterDiesAfterReplacement,
   modeSwitchedOn,
   shardMasterCutFromReplicas,
-} from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
+} from '../../simulator/scenarios/operator-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, wrapGetter } from './patch.js';
 

@@ -27,11 +27,8 @@ import {
   SECOND_COPY_LOST,
   STRANGER_JOINS,
   VOTER_STAYS_WITH_MASTER,
-} from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import {
-  replicasAtOneAddress,
-  unwritableGroupFile,
-} from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
+} from '../../simulator/scenarios/durable-scenarios.js';
+import { replicasAtOneAddress, unwritableGroupFile } from '../../simulator/scenarios/operator-scenarios.js';
 import { patchAnswer, patchFacts, takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';

@@ -1,10 +1,10 @@
 /** An excused loss of writes exempts only the operations around it. */
 import { expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
-import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { run } from '../../../src/apps/simulator/run/run.js';
-import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import type { ServedPlan } from '../../simulator/plan/plan.js';
+import { run } from '../../simulator/run/run.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

@@ -15,8 +15,8 @@ import {
   REPLICA_MOVES,
   sentinelScenario,
   otherGroupScenario,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+} from '../../simulator/scenarios/scenarios.js';
+import type { Plan } from '../../simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 

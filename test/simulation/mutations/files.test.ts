@@ -10,14 +10,14 @@ import {
 import type { Disk } from '../../../src/base/platform/platform.js';
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
 import type { Server } from '../../../src/engine/server/server.js';
-import { SNAPSHOTTING } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+import { SNAPSHOTTING } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
 import {
   at,
   clusterScenario,
   replicationScenario,
   sentinelScenario,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
+} from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

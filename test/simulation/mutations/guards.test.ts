@@ -1,7 +1,7 @@
 /** Deliberate faults in the guards against failovers that go wrong. */
 import { Persistence } from '../../../src/engine/persistence/persistence.js';
-import { DECIDERS, type Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+import { DECIDERS, type Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import { LostInstances } from '../../../src/sentinel/lost-instances.js';
 import { MasterGuard } from '../../../src/replication/replica/master-guard.js';
@@ -12,7 +12,7 @@ import {
   EMPTY_MASTER,
   sentinelScenario,
   WITHOUT_PERSISTENCE,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
+} from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter, type Patch } from './patch.js';
 

@@ -1,6 +1,6 @@
 /** Deliberate faults in the consistency check, in the checksums and the watermark of the log, and in keeping rewound writes. */
-import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { FileChecksums } from '../../../src/engine/persistence/aof/file-checksums.js';
 import { LogTail } from '../../../src/engine/persistence/aof/log-tail.js';
 import { WatermarkFile } from '../../../src/engine/persistence/aof/watermark.js';

@@ -4,7 +4,7 @@ import { ChangeLog } from '../../../src/instance/administration/change-log.js';
 import { ChangeQueue } from '../../../src/member/access/change-queue.js';
 import { ConfigFiles } from '../../../src/member/access/config-files.js';
 import { Ledger } from '../../../src/member/access/ledger.js';
-import { PASSWORD } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD } from '../../simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { configFollowsModel, ledgersConverge } from '../../support/ledgers.js';
 import { formed, LIMIT_MS, THREE } from '../../support/served-calls.js';

@@ -5,16 +5,11 @@ import { MessagePlace } from '../../../src/proxy/messages/message-place.js';
 import { Listeners } from '../../../src/instance/sessions/messages/listeners.js';
 import { MessageBacklog } from '../../../src/instance/sessions/messages/message-backlog.js';
 import { MessageKeeper } from '../../../src/instance/sessions/messages/message-keeper.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
-import { ALL_STEPS } from '../../../src/apps/simulator/run/slot-move.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import {
-  at,
-  clusterScenario,
-  MOVED_SLOT,
-  sentinelScenario,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import { PROXY } from '../../simulator/plan/server-names.js';
+import { ALL_STEPS } from '../../simulator/run/slot-move.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

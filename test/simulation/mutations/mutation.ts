@@ -1,8 +1,8 @@
 /** Tests that the simulator finds deliberate faults in the product, and finds nothing in the same runs without them. */
 import { describe, expect, it } from 'vitest';
-import type { AnyPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { outcomeReport } from '../../../src/apps/simulator/report/outcome-report.js';
-import { run } from '../../../src/apps/simulator/run/run.js';
+import type { AnyPlan } from '../../simulator/plan/plan.js';
+import { outcomeReport } from '../../simulator/report/outcome-report.js';
+import { run } from '../../simulator/run/run.js';
 import type { Patch } from './patch.js';
 
 export interface Mutation<Plan = AnyPlan> {

@@ -3,13 +3,13 @@ import { HostNames } from '../../../src/base/platform/host-names.js';
 import { withIp, type InstanceAddress } from '../../../src/sentinel/instances/address.js';
 import { FollowedAddress } from '../../../src/sentinel/instances/followed-address.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
+import type { Fault } from '../../simulator/faults/fault.js';
 import {
   at,
   clusterScenario,
   replicationScenario,
   sentinelScenario,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
+} from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch, patchGetter, type Patch } from './patch.js';
 

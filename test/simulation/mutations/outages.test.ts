@@ -6,7 +6,7 @@ import {
   masterDiskHangs,
   masterFollowsEmptyReplica,
   shardMasterDiskHangs,
-} from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
+} from '../../simulator/scenarios/operator-scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

@@ -2,8 +2,8 @@
 import { EarlySuspicion } from '../../../src/failover/early-suspicion.js';
 import { RefusedConnections } from '../../../src/failover/refused-connections.js';
 import { Confirmations } from '../../../src/sentinel/failover/confirmations.js';
-import { DECIDERS } from '../../../src/apps/simulator/faults/fault.js';
-import { at, clusterScenario, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { DECIDERS } from '../../simulator/faults/fault.js';
+import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

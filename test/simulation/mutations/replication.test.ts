@@ -7,8 +7,8 @@ import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.
 import { History } from '../../../src/replication/history.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Dispatcher } from '../../../src/engine/server/dispatch/dispatcher.js';
-import { at, replicationScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
+import type { Plan } from '../../simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
 

@@ -4,8 +4,8 @@ import { Sender } from '../../../src/proxy/links/sender.js';
 import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
 import { NO_TAG } from '../../../src/base/resp/reply-tags.js';
 import { ReplyTagger } from '../../../src/instance/sessions/reply-tagger.js';
-import { drawDurablePlan } from '../../../src/apps/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/apps/simulator/plan/families/index.js';
+import { drawDurablePlan } from '../../simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../simulator/plan/families/index.js';
 import { simulate, testMutationsWith, type Runner } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 

@@ -7,11 +7,11 @@ import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-gran
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { ALL_STEPS, SlotOperator } from '../../../src/apps/simulator/run/slot-move.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { ALL_STEPS, SlotOperator } from '../../simulator/run/slot-move.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { all, patch } from './patch.js';
 

@@ -3,9 +3,9 @@ import { Placement } from '../../../src/cluster/placement.js';
 import { Ballot } from '../../../src/failover/candidacy.js';
 import { Commitment } from '../../../src/failover/commitment.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { at, clusterScenario, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 

@@ -2,11 +2,11 @@
 import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
 import { Dispatcher } from '../../../src/proxy/cluster/order/dispatcher.js';
 import { encodeCommand } from '../../../src/base/resp/command-writer.js';
-import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
-import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
-import { ALL_STEPS } from '../../../src/apps/simulator/run/slot-move.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import { PROXY } from '../../simulator/plan/server-names.js';
+import { ALL_STEPS } from '../../simulator/run/slot-move.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 

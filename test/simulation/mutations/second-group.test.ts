@@ -2,9 +2,9 @@
 import { Follower } from '../../../src/failover/durable/follower.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
-import type { Fault, FaultDetail } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { at, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Fault, FaultDetail } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { at, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 

@@ -4,7 +4,7 @@ import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { Poller } from '../../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../../src/replication/group/group-file.js';
-import { namedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import { namedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';

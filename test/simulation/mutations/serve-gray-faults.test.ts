@@ -1,6 +1,6 @@
 /** Deliberate faults in the handling of half-broken links and clocks. */
-import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import type { GrayTrial } from '../../../src/apps/simulator/serve/gray-faults.js';
+import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
+import type { GrayTrial } from '../../simulator/serve/gray-faults.js';
 import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
 import { UnorderedCampaign } from '../../../src/failover/durable/policies/unordered-campaign.js';
 import { LinkProbes } from '../../../src/instance/administration/link-probes.js';

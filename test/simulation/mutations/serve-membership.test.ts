@@ -8,13 +8,13 @@ import { GroupController } from '../../../src/member/controllers/group-controlle
 import type { ControllerContext } from '../../../src/member/controllers/controller.js';
 import { Peers } from '../../../src/member/peers/peers.js';
 import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
-import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { ServedPlan } from '../../simulator/plan/plan.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
 import {
   servedScenario,
   slowReplacementInCluster,
   witnessChange,
-} from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+} from '../../simulator/scenarios/served-scenarios.js';
 import { simulate, testMutations } from './mutation.js';
 import { all, patch, wrapGetter, type Patch } from './patch.js';
 import { withProcedure } from './served-plans.js';

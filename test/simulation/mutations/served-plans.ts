@@ -1,8 +1,8 @@
 /** Plans of `vedette serve` that the mutations of several subjects use. */
-import type { Procedure } from '../../../src/apps/simulator/faults/fault.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import type { Procedure } from '../../simulator/faults/fault.js';
+import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 
 export function withProcedure(
   name: Procedure,

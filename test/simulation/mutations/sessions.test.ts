@@ -4,11 +4,11 @@ import { SharedLinks } from '../../../src/engine/server/clients/shared-links.js'
 import type { Server } from '../../../src/engine/server/server.js';
 import { Recorder } from '../../../src/instance/sessions/recorder.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
-import { MASTER, type Fault } from '../../../src/apps/simulator/faults/fault.js';
-import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
-import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { MASTER, type Fault } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import { PROXY } from '../../simulator/plan/server-names.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import type { Command } from '../../../src/engine/server/dispatch/command.js';
 import type { Session } from '../../../src/instance/sessions/session.js';
 import { testMutations } from './mutation.js';

@@ -1,8 +1,8 @@
 /** Deliberate faults in shards that elect by themselves. */
-import { FOR_GOOD, MOVE_SOURCE, type Fault } from '../../../src/apps/simulator/faults/fault.js';
-import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import { FOR_GOOD, MOVE_SOURCE, type Fault } from '../../simulator/faults/fault.js';
+import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-slots.js';
 import { ShardRole } from '../../../src/cluster/shard-elections/shard-role.js';
 import { MemberSearch } from '../../../src/failover/durable/member-search.js';

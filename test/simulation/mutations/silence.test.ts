@@ -3,11 +3,11 @@ import { Lease } from '../../../src/replication/group/lease.js';
 import { MasterSilence } from '../../../src/replication/group/master-silence.js';
 import { Witness } from '../../../src/member/controllers/witness.js';
 import { MachineHeartbeat } from '../../../src/member/peers/machine-heartbeat.js';
-import type { FaultDetail } from '../../../src/apps/simulator/faults/fault.js';
-import { withServedOperator } from '../../../src/apps/simulator/plan/families/index.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import type { FaultDetail } from '../../simulator/faults/fault.js';
+import { withServedOperator } from '../../simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 

@@ -19,7 +19,7 @@ import {
   REPLACED_TARGET,
   SLOW_MOVE,
   WHOLE_MOVE,
-} from '../../../src/apps/simulator/scenarios/scenarios.js';
+} from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 

@@ -8,7 +8,7 @@ import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/operations/monitoring/r
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { keySlot, SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
-import { SimulatedWorld } from '../../../src/apps/simulator/world/simulated-world.js';
+import { SimulatedWorld } from '../../simulator/world/simulated-world.js';
 
 export interface Layout {
   readonly mode: 'sentinel' | 'cluster';

@@ -5,9 +5,9 @@ import type { Reply } from '../../../src/client/reply.js';
 import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../src/apps/vedette/serve/member-target.js';
-import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
+import { makeHarmful } from '../../simulator/faults/harmful-commands.js';
 
 const HOSTS = ['a', 'b', 'c'];
 const WRITE_LIMIT_MS = 3000;

@@ -6,12 +6,9 @@ import type { Readings } from '../../../src/operations/monitoring/reading/readin
 import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
 import { shortName } from '../../../src/member/model/member-list.js';
 import type { Report } from '../../../src/member/model/report.js';
-import {
-  CLIENT_MISTAKES,
-  type ClientMistakeName,
-} from '../../../src/apps/simulator/serve/client-mistakes.js';
-import { MISTAKES, type MistakeName } from '../../../src/apps/simulator/serve/mistakes.js';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../../simulator/serve/client-mistakes.js';
+import { MISTAKES, type MistakeName } from '../../simulator/serve/mistakes.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../src/apps/vedette/serve/member-target.js';
 import { namesKnownTo } from '../../../src/apps/vedette/serve/roster.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';

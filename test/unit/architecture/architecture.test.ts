@@ -48,6 +48,10 @@ describe('the source tree', () => {
     expect(problems).toEqual([]);
   });
 
+  it('does not import the simulator', () => {
+    expect(importProblem(join(SOURCE, 'index.ts'), '../test/simulator/program.js')).toContain('from outside');
+  });
+
   it('has layers inside member/ too', () => {
     const problemOf = (file: string, specifier: string) =>
       importProblem(join(SOURCE, 'member', file), specifier);
@@ -63,7 +67,7 @@ describe('the source tree', () => {
     const forbidden =
       /(?<![.\w'])(Date\.now\b|new Date\(\)|Math\.random\b|setTimeout\(|setInterval\(|setImmediate\(|performance\.now\b)|from 'node:(?!path|url|util|readline)/;
     const violations: string[] = [];
-    for (const file of files) {
+    for (const file of [...files, ...sourceFiles(join(ROOT, 'test', 'simulator'))]) {
       if (file.startsWith(join(SOURCE, 'base', 'platform', 'node'))) continue;
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {

@@ -62,7 +62,7 @@ describe('after all parts have passed', () => {
 
   test('a part has changed with a test, a page that a test names, or a source that it guards', () => {
     const { root, write } = checkout();
-    for (const path of ['src/base/resp/new.ts', 'docs/limits.md', 'src/apps/simulator/checkers/ignored.log'])
+    for (const path of ['src/base/resp/new.ts', 'docs/limits.md', 'test/simulator/checkers/ignored.log'])
       write(path);
     expect(changedParts(root)).toEqual([]);
     write('test/simulation/mutations/new.test.ts');

@@ -1,6 +1,6 @@
 /** Sends the commands that docs/durability.md lists for a hand-over, a forced promotion and a replacement, while a client writes. */
 import { describe, expect, it } from 'vitest';
-import type { SimulatedWorld } from '../../../src/apps/simulator/world/simulated-world.js';
+import type { SimulatedWorld } from '../../simulator/world/simulated-world.js';
 import { ClusterWorld, PORT } from '../../support/cluster-world.js';
 import { codeBlocks } from '../../support/documentation.js';
 import { Group } from '../../support/simulated-group.js';

@@ -1,7 +1,7 @@
 /** When members name `accept-loss`, and when they refuse it. The time is virtual. */
 import { expect, test } from 'vitest';
 import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
-import { ServedWorld, type ServedOptions } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test('it is refused while a member with data is starting', () => {

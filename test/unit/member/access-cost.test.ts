@@ -1,12 +1,12 @@
 /** The work of whole members, with their servers and proxies, counted with few users and with many. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { ConnectionEnd } from '../../../src/base/platform/virtual/network/connection-end.js';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { buildCounted } from '../../support/counted-server.js';
 import { connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const built = buildCounted<{ ServedWorld: typeof ServedWorld; ConnectionEnd: typeof ConnectionEnd }>(`
-  export { ServedWorld } from './dist/apps/simulator/serve/served-world.js';
+  export { ServedWorld } from './dist/simulator/serve/served-world.js';
   export { ConnectionEnd } from './dist/base/platform/virtual/network/connection-end.js';`);
 
 const totals = { sentBytes: 0, writtenBytes: 0, jsonBytes: 0 };

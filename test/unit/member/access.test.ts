@@ -5,14 +5,9 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { KeyspaceEvents } from '../../../src/base/config/keyspace-events.js';
 import { accessOfSource } from '../../../src/operations/migration/source/access.js';
-import {
-  DIRECTORY,
-  PASSWORD,
-  ServedWorld,
-  type ServedOptions,
-} from '../../../src/apps/simulator/serve/served-world.js';
-import { basicServerLines } from '../../../src/apps/simulator/world/simulated-sentinels.js';
-import { startSimulatedService } from '../../../src/apps/simulator/world/simulated-service.js';
+import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
+import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
+import { startSimulatedService } from '../../simulator/world/simulated-service.js';
 import { SEED } from '../../support/fixed-seeds.js';
 import { modelOfRule, ruleSteps } from '../../support/ledgers.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';

@@ -5,7 +5,7 @@ import { KnownAddresses } from '../../../src/member/addresses/known-addresses.js
 import { hostsForName } from '../../../src/member/addresses/listening.js';
 import { checkedList, parseMemberName } from '../../../src/member/model/member-list.js';
 import type { MemberSettings } from '../../../src/member/model/settings.js';
-import { DIRECTORY, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { DIRECTORY, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const [V4, V6] = ['192.0.2.1', '2001:db8::1'];

@@ -1,7 +1,7 @@
 /** Copied folders, clones and wrong lists: a slip at one member, or beside the group, leaves the group alone. */
 import { describe, expect, test } from 'vitest';
-import { copyFolder } from '../../../src/apps/simulator/serve/mistakes.js';
-import type { ServedOptions, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { copyFolder } from '../../simulator/serve/mistakes.js';
+import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const COPIES = { members: ['x', 'y', 'z'] };

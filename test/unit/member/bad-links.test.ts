@@ -1,7 +1,7 @@
 /** Masters and proxies with half-broken links, in virtual time. The simulator's trials have the plain cases. */
 import { expect, test, vi } from 'vitest';
-import { impairLink } from '../../../src/apps/simulator/serve/gray-faults.js';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { impairLink } from '../../simulator/serve/gray-faults.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { Detours } from '../../../src/member/detours/detours.js';
 import { tunnelHeader } from '../../../src/member/detours/tunnel.js';

@@ -7,20 +7,16 @@ import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import { scrapeTopology } from '../../../src/operations/monitoring/web/metrics.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
-import { chargeCosts, costlyKey } from '../../../src/apps/simulator/faults/command-costs.js';
+import { chargeCosts, costlyKey } from '../../simulator/faults/command-costs.js';
 import {
   FINITE_LOADS,
   FiniteLoad,
   LOAD_TAG,
   type FiniteLoadName,
-} from '../../../src/apps/simulator/serve/finite-loads.js';
-import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import {
-  PASSWORD,
-  type ServedOptions,
-  type ServedWorld,
-} from '../../../src/apps/simulator/serve/served-world.js';
+} from '../../simulator/serve/finite-loads.js';
+import { makeHarmful } from '../../simulator/faults/harmful-commands.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { PASSWORD, type ServedOptions, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { readingsAt } from '../../simulation/verdict/served-experiment.js';
 import { formed, untilReady } from '../../support/served-calls.js';
 

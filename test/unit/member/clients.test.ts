@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { processLimits } from '../../../src/member/model/process-limits.js';
-import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { makeHarmful } from '../../simulator/faults/harmful-commands.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 
 const THREE = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;

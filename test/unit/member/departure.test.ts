@@ -1,6 +1,6 @@
 /** A member that the others do not list any more says that it has left only when they can do without its vote. */
 import { expect, test } from 'vitest';
-import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { patientStop } from '../../../src/apps/vedette/serve/patient-stop.js';
 import { call, formed, LIMIT_MS, restart, THREE } from '../../support/served-calls.js';
 

@@ -1,6 +1,6 @@
 /** Applications find the master without the operators' password. The time is virtual. */
 import { expect, test } from 'vitest';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, restart, THREE, untilReady } from '../../support/served-calls.js';
 import { eventsAt, SENTINEL_PORT } from '../../support/served-discovery.js';
 

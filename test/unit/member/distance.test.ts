@@ -1,6 +1,6 @@
 /** Members of `vedette serve` that are far apart. Their answers take longer than the timeouts that suit one data centre. */
 import { expect, test } from 'vitest';
-import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 test.each([300, 700])(

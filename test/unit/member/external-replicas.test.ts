@@ -1,7 +1,7 @@
 /** Replicas that belong to no member follow the group's master. The time is virtual. */
 import { expect, test } from 'vitest';
 import { assess } from '../../../src/operations/monitoring/model/assess.js';
-import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import {
   addExternalReplica,

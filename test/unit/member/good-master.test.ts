@@ -1,7 +1,7 @@
 /** Groups and shards keep a good master. The time is virtual. */
 import { expect, test } from 'vitest';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { connect, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 import { DEFAULT_TIMES } from '../../support/silent-machines.js';
 

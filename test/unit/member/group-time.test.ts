@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stepClock } from '../../../src/apps/simulator/serve/gray-faults.js';
+import { stepClock } from '../../simulator/serve/gray-faults.js';
 import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
 import { decideCorrection } from '../../../src/member/decisions/group-time.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';

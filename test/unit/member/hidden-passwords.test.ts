@@ -1,7 +1,7 @@
 /** No password of a group of `vedette serve`, and no hash of one, is in a backup, in the log or at a replica that is no member. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { ServedWorld, DIRECTORY } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld, DIRECTORY } from '../../simulator/serve/served-world.js';
 import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
 import { MemoryPlace } from '../../support/memory-place.js';
 import { connect, THREE, untilReady } from '../../support/served-calls.js';

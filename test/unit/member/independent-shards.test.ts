@@ -1,6 +1,6 @@
 /** The shards of a cluster of members do not depend on each other. */
 import { expect, test } from 'vitest';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { VirtualClient } from '../../support/proxied-cluster.js';

@@ -1,6 +1,6 @@
 /** Members with `--shards` agree on a new layout, and converge to it. */
 import { expect, test } from 'vitest';
-import { MEMBERS_PATH, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { MEMBERS_PATH, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 import {
   callShard,

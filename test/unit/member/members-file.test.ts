@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { readMembersFile, watchMembersFile } from '../../../src/member/addresses/members-file.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import { MEMBERS_PATH, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { MEMBERS_PATH, ServedWorld } from '../../simulator/serve/served-world.js';
 import { formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 
 const NINE = [...'abcdefghi'];

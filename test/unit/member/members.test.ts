@@ -1,10 +1,10 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
 import { describe, expect, test } from 'vitest';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { findLostWrite } from '../../../src/apps/simulator/serve/served-rules.js';
-import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
-import { basicServerLines } from '../../../src/apps/simulator/world/simulated-sentinels.js';
-import { startSimulatedService } from '../../../src/apps/simulator/world/simulated-service.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { findLostWrite } from '../../simulator/serve/served-rules.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
+import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
+import { startSimulatedService } from '../../simulator/world/simulated-service.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 /** Starts a plain server on a machine, with its files in the folder of a member. */

@@ -1,7 +1,7 @@
 /** Members that come back with less than they had, beside a copy that does not count. */
 import { describe, expect, test } from 'vitest';
-import { damageFiles, readFiles, writeFiles } from '../../../src/apps/simulator/serve/damage.js';
-import type { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { damageFiles, readFiles, writeFiles } from '../../simulator/serve/damage.js';
+import type { ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 

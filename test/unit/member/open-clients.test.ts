@@ -1,7 +1,7 @@
 /** `--clients-without-password` */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { DIRECTORY, PASSWORD } from '../../../src/apps/simulator/serve/served-world.js';
+import { DIRECTORY, PASSWORD } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, connect, formed, LIMIT_MS, restart, THREE } from '../../support/served-calls.js';
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Logger } from '../../../src/base/log/logger.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { checkedList, parseMemberName } from '../../../src/member/model/member-list.js';
-import { DIRECTORY } from '../../../src/apps/simulator/serve/served-world.js';
+import { DIRECTORY } from '../../simulator/serve/served-world.js';
 import { findPlace } from '../../../src/apps/vedette/serve/own-place.js';
 import type { ServeFlags } from '../../../src/apps/vedette/serve/serve-command.js';
 import { formed, THREE } from '../../support/served-calls.js';

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { infoFields } from '../../../src/client/info.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { connect, formed, LIMIT_MS } from '../../support/served-calls.js';
 
 const PROXY_PORT = addressOf(parseMemberName('a'), 'proxy').port;

@@ -1,6 +1,6 @@
 /** A client waits for one timeout and at most a second more. The time is virtual. */
 import { expect, test } from 'vitest';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, untilReady } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;

@@ -1,6 +1,6 @@
 /** A group that has grown from one member, while its last member has not come yet. So durable mode is not on. */
 import { describe, expect, test } from 'vitest';
-import type { ServedOptions, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 function plainGroup(options: ServedOptions): ServedWorld {

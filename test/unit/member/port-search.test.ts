@@ -1,6 +1,6 @@
 /** `--proxy-only --port 7000` with members that are listed without a port. */
 import { expect, test, vi } from 'vitest';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { MemberPortSearch } from '../../../src/apps/vedette/serve/member-port-search.js';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { checkedList, parseMemberNames } from '../../../src/member/model/member-list.js';

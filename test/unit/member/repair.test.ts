@@ -1,14 +1,10 @@
 /** Members with damaged files or a failing disk. */
 import { describe, expect, test } from 'vitest';
-import { damageFiles } from '../../../src/apps/simulator/serve/damage.js';
-import { MISTAKES } from '../../../src/apps/simulator/serve/mistakes.js';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { findLostWrite } from '../../../src/apps/simulator/serve/served-rules.js';
-import {
-  DIRECTORY,
-  type ServedOptions,
-  type ServedWorld,
-} from '../../../src/apps/simulator/serve/served-world.js';
+import { damageFiles } from '../../simulator/serve/damage.js';
+import { MISTAKES } from '../../simulator/serve/mistakes.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { findLostWrite } from '../../simulator/serve/served-rules.js';
+import { DIRECTORY, type ServedOptions, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const LOG = /\.incr\.aof$/;

@@ -1,7 +1,7 @@
 /** The operator's commands at whole members with `--shards`, in virtual time. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { reshard, type ReshardFlags } from '../../../src/apps/vedette/reshard/reshard.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
 import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';

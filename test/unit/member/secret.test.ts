@@ -1,7 +1,7 @@
 /** Changes of the secret with which the members of `vedette serve` know each other, in virtual time. */
 import { describe, expect, test } from 'vitest';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { DIRECTORY, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { DIRECTORY, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const NINE = { members: 'abcdefghi'.split(''), isCluster: true };

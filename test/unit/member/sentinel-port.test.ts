@@ -1,8 +1,8 @@
 /** A member answers Sentinel clients by itself. The time is virtual. */
 import { expect, test } from 'vitest';
 import { fieldsOf } from '../../../src/client/reply.js';
-import { MISTAKES } from '../../../src/apps/simulator/serve/mistakes.js';
-import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { MISTAKES } from '../../simulator/serve/mistakes.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import { column, sentinelCall as ask } from '../../support/served-discovery.js';
 

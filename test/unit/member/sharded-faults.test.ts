@@ -1,7 +1,7 @@
 /** Machines with `--shards` fail at random moments, one at a time, while their layout changes. */
 import { expect, test } from 'vitest';
-import { oneOf } from '../../../src/apps/simulator/plan/draw.js';
-import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { oneOf } from '../../simulator/plan/draw.js';
+import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { formed } from '../../support/served-calls.js';
 import { changeLayout, TWO_SHARDS, untilConverged, whileWriting } from '../../support/sharded-group.js';
 

@@ -1,7 +1,7 @@
 /** Members with `--shards`, whose layout stays as it was formed. */
 import { expect, test, vi } from 'vitest';
-import { copyFolder } from '../../../src/apps/simulator/serve/mistakes.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
 import { shortName } from '../../../src/member/model/member-list.js';

@@ -1,7 +1,7 @@
 /** A silent machine is replaced in half a second, and a busy server is not. The time is virtual. */
 import { describe, expect, test } from 'vitest';
 import { SilenceLimit } from '../../../src/member/silence/silence-limit.js';
-import type { ServedOptions, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES, termAt } from '../../support/silent-machines.js';

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { FENCE } from '../../../src/instance/administration/harmful-values.js';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
 import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
-import { ServedClient } from '../../../src/apps/simulator/serve/served-client.js';
-import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedClient } from '../../simulator/serve/served-client.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 test.each([

@@ -1,10 +1,6 @@
 /** Members on slow and on hanging disks, in virtual time. test/unit/replication/group/slow-disks.test.ts has the elections. */
 import { expect, test } from 'vitest';
-import {
-  PASSWORD,
-  type ServedOptions,
-  type ServedWorld,
-} from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedOptions, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { connect, formed } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;

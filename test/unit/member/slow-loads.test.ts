@@ -1,6 +1,6 @@
 /** Members whose servers load, copy or replay for long. The time is virtual. */
 import { expect, test } from 'vitest';
-import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { makeIncrementsSlow } from '../../support/slow-writes.js';
 import { printed } from '../../support/printed-status.js';

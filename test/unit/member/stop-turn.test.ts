@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
 import type { Report } from '../../../src/member/model/report.js';
-import type { ServedOptions, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { patientStop } from '../../../src/apps/vedette/serve/patient-stop.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 

@@ -1,7 +1,7 @@
 /** Sentinel clients leave a former master that keeps running. The time is virtual. */
 import { expect, test } from 'vitest';
-import { MISTAKES } from '../../../src/apps/simulator/serve/mistakes.js';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { MISTAKES } from '../../simulator/serve/mistakes.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { MemoryPlace } from '../../support/memory-place.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
 import { ModelClient, strandedAmong } from '../../support/sentinel-client-models.js';

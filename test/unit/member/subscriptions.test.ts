@@ -1,6 +1,6 @@
 /** The streams from members to proxies and to each other. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { ConnectionEnd } from '../../../src/base/platform/virtual/network/connection-end.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';

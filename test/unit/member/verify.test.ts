@@ -1,7 +1,7 @@
 /** `vedette verify` and `vedette group resync` at whole members, in virtual time. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
 import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';
 import { PLAIN_ORDERS } from '../../../src/apps/vedette/serve/roster.js';

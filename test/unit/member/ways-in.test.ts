@@ -1,7 +1,7 @@
 /** The ways of an application to a group: a proxy on its own machine, or members that send it away when they are cut off. */
 import { describe, expect, test } from 'vitest';
 import type { FrontSettings } from '../../../src/member/model/settings.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { VirtualClient } from '../../support/proxied-cluster.js';
 import type { ErrorReply } from '../../support/resp.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';

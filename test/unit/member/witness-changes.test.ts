@@ -1,6 +1,6 @@
 /** A witness that is replaced or becomes a copy, and a copy that becomes the witness, keep their votes until the group can spare them. */
 import { expect, test } from 'vitest';
-import type { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import type { ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 

@@ -4,7 +4,7 @@ import { CommandLink } from '../../../src/client/command-link.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
-import { MASTER_NAME, SENTINEL_PORT } from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
 const PORT = 6380;

@@ -4,11 +4,7 @@ import { createLogger } from '../../../src/base/log/logger.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../../src/proxy/settings.js';
 import { GateRank, type Gate } from '../../../src/engine/server/dispatch/gates.js';
-import {
-  MASTER_NAME,
-  SENTINEL_PORT,
-  SimulatedSentinels,
-} from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { MASTER_NAME, SENTINEL_PORT, SimulatedSentinels } from '../../simulator/world/simulated-sentinels.js';
 import { VirtualClient, type Words } from '../../support/proxied-cluster.js';
 import type { TestReply } from '../../support/resp.js';
 

@@ -6,8 +6,8 @@ import { createLogger } from '../../../src/base/log/logger.js';
 import { blameFor, isBlamed } from '../../../src/proxy/in-flight/blame.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import { encodeCommand } from '../../../src/base/resp/command-writer.js';
-import { MASTER_NAME, SENTINEL_PORT } from '../../../src/apps/simulator/world/simulated-sentinels.js';
-import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
+import { MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';
+import { makeHarmful } from '../../simulator/faults/harmful-commands.js';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
 const SERVERS = ['server-1', 'server-2', 'server-3', 'server-4', 'server-5'];

@@ -4,7 +4,7 @@ import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
 import { addressOf as instanceAt } from '../../../src/sentinel/instances/address.js';
 import { isUnreachableFrom } from '../../../src/sentinel/instances/loopback.js';
-import { basicServerLines } from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
 import { printed } from '../../support/printed-status.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 

@@ -4,7 +4,7 @@ import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';
 import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
 import { InputClock } from '../../../src/sentinel/input-clock.js';
-import { OtherMasters } from '../../../src/apps/simulator/world/other-masters.js';
+import { OtherMasters } from '../../simulator/world/other-masters.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 
 const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];

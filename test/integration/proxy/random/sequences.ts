@@ -2,7 +2,7 @@
 import { argumentsOf, type CommandArgument } from '../../../../src/engine/commands/argument-syntax.js';
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';
-import { between, oneOf } from '../../../../src/apps/simulator/plan/draw.js';
+import { between, oneOf } from '../../../simulator/plan/draw.js';
 
 export interface Step {
   readonly words: readonly string[];

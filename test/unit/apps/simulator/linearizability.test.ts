@@ -1,9 +1,9 @@
 /** The simulator's judgement of client histories: handmade ones, and random ones against a search of all orders. */
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { findListProblem } from '../../../../src/apps/simulator/linearizability/list.js';
-import type { Operation } from '../../../../src/apps/simulator/linearizability/operation.js';
-import { findRegisterProblem } from '../../../../src/apps/simulator/linearizability/register.js';
+import { findListProblem } from '../../../simulator/linearizability/list.js';
+import type { Operation } from '../../../simulator/linearizability/operation.js';
+import { findRegisterProblem } from '../../../simulator/linearizability/register.js';
 
 type Judge = (operations: readonly Operation[]) => string | null;
 

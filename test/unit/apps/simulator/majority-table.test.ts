@@ -1,6 +1,6 @@
 /** The table by which the simulator demands that members of `vedette serve` serve. */
 import { expect, test } from 'vitest';
-import { mustServe, type MemberFacts } from '../../../../src/apps/simulator/serve/majority-table.js';
+import { mustServe, type MemberFacts } from '../../../simulator/serve/majority-table.js';
 
 /** A word for each member: its state or `witness`, then `-away`, `-left-out` and `-stale` as they apply. */
 function demands(words: string): boolean {

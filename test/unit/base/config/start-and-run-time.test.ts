@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import type { Directive } from '../../../../src/base/config/directive.js';
 import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import { ServerConfig } from '../../../../src/base/config/server-config.js';
-import { SimulatedWorld } from '../../../../src/apps/simulator/world/simulated-world.js';
+import { SimulatedWorld } from '../../../simulator/world/simulated-world.js';
 import { FakeProcess } from './memory-disk.js';
 
 const BASE = ['bind *', 'protected-mode no', 'enable-protected-configs yes', 'maxclients 100'];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimulatedSentinels } from '../../../../src/apps/simulator/world/simulated-sentinels.js';
+import { SimulatedSentinels } from '../../../simulator/world/simulated-sentinels.js';
 import { encodeCommands } from '../../../../src/base/resp/command-writer.js';
 import type { MigrationRecord } from '../../../../src/instance/migration/record.js';
 import { updateCommand } from '../../../../src/operations/migration/target/state.js';

@@ -13,7 +13,7 @@ import {
   MASTER_NAME,
   SENTINEL_PORT,
   SimulatedSentinels,
-} from '../../../../src/apps/simulator/world/simulated-sentinels.js';
+} from '../../../simulator/world/simulated-sentinels.js';
 import { SEED } from '../../../support/fixed-seeds.js';
 import { SessionWorld } from '../../../support/session-world.js';
 

@@ -8,7 +8,7 @@ import {
   MASTER_NAME,
   SENTINEL_PORT,
   SimulatedSentinels,
-} from '../../../../src/apps/simulator/world/simulated-sentinels.js';
+} from '../../../simulator/world/simulated-sentinels.js';
 
 const MASTER = 'server-1';
 const REPLICA = 'server-2';

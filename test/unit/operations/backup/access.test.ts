@@ -4,11 +4,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { decodeAccess } from '../../../../src/operations/backup/format/access.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { decryptor, encryptor } from '../../../../src/base/platform/node/storage/age.js';
-import {
-  PASSWORD,
-  ServedWorld,
-  type ServedOptions,
-} from '../../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld, type ServedOptions } from '../../../simulator/serve/served-world.js';
 import { accessFields } from '../../../../src/apps/vedette/backup/access-text.js';
 import { MemoryPlace } from '../../../support/memory-place.js';
 import { call, connect, formed } from '../../../support/served-calls.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PASSWORD } from '../../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD } from '../../../simulator/serve/served-world.js';
 import { MemoryPlace } from '../../../support/memory-place.js';
 import { call, formed } from '../../../support/served-calls.js';
 import { SimulatedBackups } from '../../../support/simulated-backups.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimulatedSentinels } from '../../../../src/apps/simulator/world/simulated-sentinels.js';
+import { SimulatedSentinels } from '../../../simulator/world/simulated-sentinels.js';
 import { differenceOf } from '../../../../src/operations/migration/verifying/comparison.js';
 
 const TABLES = [

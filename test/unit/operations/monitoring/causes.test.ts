@@ -1,8 +1,8 @@
 /** What `vedette status` prints: one finding for one cause, members by their names, and no command that needs editing. */
 import { describe, expect, test } from 'vitest';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
-import { damageFiles } from '../../../../src/apps/simulator/serve/damage.js';
-import { MISTAKES } from '../../../../src/apps/simulator/serve/mistakes.js';
+import { damageFiles } from '../../../simulator/serve/damage.js';
+import { MISTAKES } from '../../../simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';
 import { statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';

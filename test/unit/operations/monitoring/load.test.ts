@@ -6,8 +6,8 @@ import { printableData } from '../../../../src/operations/monitoring/reading/mem
 import { Survey } from '../../../../src/operations/monitoring/reading/survey.js';
 import { scrapeCommandInfo } from '../../../../src/operations/monitoring/web/command-metrics.js';
 import { Scrape } from '../../../../src/operations/monitoring/web/metrics.js';
-import { makeHarmful } from '../../../../src/apps/simulator/faults/harmful-commands.js';
-import { PASSWORD, type ServedWorld } from '../../../../src/apps/simulator/serve/served-world.js';
+import { makeHarmful } from '../../../simulator/faults/harmful-commands.js';
+import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../../src/apps/vedette/serve/member-target.js';
 import { askMembersLoad } from '../../../../src/apps/vedette/serve/members-load.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { joinedSentences } from '../../../../src/operations/monitoring/format.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';
-import { PASSWORD, type ServedWorld } from '../../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { firstReports } from '../../../../src/apps/vedette/serve/first-reports.js';
 import { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';

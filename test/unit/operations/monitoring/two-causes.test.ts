@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../../src/operations/monitoring/headline.js';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
-import { MISTAKES } from '../../../../src/apps/simulator/serve/mistakes.js';
-import { PASSWORD, type ServedWorld } from '../../../../src/apps/simulator/serve/served-world.js';
+import { MISTAKES } from '../../../simulator/serve/mistakes.js';
+import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { call, connect, formed, restart, THREE, untilReady } from '../../../support/served-calls.js';
 

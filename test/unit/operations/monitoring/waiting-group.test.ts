@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import type { Report } from '../../../../src/member/model/report.js';
-import { PASSWORD, type ServedWorld } from '../../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../../support/served-calls.js';
 

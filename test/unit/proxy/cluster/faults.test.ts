@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { HostAndPort } from '../../../../src/client/address.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/gates.js';
-import { moveWholeSlots } from '../../../../src/apps/simulator/run/whole-slot-move.js';
+import { moveWholeSlots } from '../../../simulator/run/whole-slot-move.js';
 import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply } from '../../../support/resp.js';
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Slot } from '../../../../src/cluster/view/slots.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
-import { moveWholeSlots } from '../../../../src/apps/simulator/run/whole-slot-move.js';
+import { moveWholeSlots } from '../../../simulator/run/whole-slot-move.js';
 import { PORT } from '../../../support/cluster-world.js';
 import { ProxiedCluster, SERVED, VirtualClient } from '../../../support/proxied-cluster.js';
 import type { TestReply } from '../../../support/resp.js';

@@ -1,7 +1,7 @@
 /** Sends random pipelines through the proxy of a cluster while slots move, links break and masters change, and to one plain server. */
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { between, oneOf } from '../../../../src/apps/simulator/plan/draw.js';
+import { between, oneOf } from '../../../simulator/plan/draw.js';
 import { DATA, KEYS, Sequences } from '../../../integration/proxy/random/sequences.js';
 import { PORT } from '../../../support/cluster-world.js';
 import { SEED } from '../../../support/fixed-seeds.js';

@@ -1,7 +1,7 @@
 /** Subscribers of a cluster's proxy change their subscriptions all the time, while slots move, masters change and their proxy stands still. */
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { between, oneOf } from '../../../../src/apps/simulator/plan/draw.js';
+import { between, oneOf } from '../../../simulator/plan/draw.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply, type TestReply } from '../../../support/resp.js';
 

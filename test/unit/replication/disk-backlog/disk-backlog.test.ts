@@ -1,6 +1,6 @@
 /** Replicas that get their missing writes from the log of their master. The time is virtual. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { digestOfDataset } from '../../../../src/apps/simulator/checkers/dataset-digest.js';
+import { digestOfDataset } from '../../../simulator/checkers/dataset-digest.js';
 import { BareGroup } from '../../../support/bare-group.js';
 import { PORT, ReplicatedServer, ReplicationWorld } from '../../../support/replication-world.js';
 

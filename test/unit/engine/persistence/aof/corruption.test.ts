@@ -1,6 +1,6 @@
 /** A single server with `aof-checksum`, and vedette-check-aof on its files. The time is virtual. */
 import { expect, test } from 'vitest';
-import { SimulatedWorld } from '../../../../../src/apps/simulator/world/simulated-world.js';
+import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
 import { CheckFailed, LogCheck, type CheckOptions } from '../../../../../src/operations/check/check-log.js';
 
 const FILES = '/a/appendonlydir/appendonly.aof';

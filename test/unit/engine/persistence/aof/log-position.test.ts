@@ -1,8 +1,8 @@
 /** Servers that start from their append-only log and go on from the position to which its dataset belongs. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandReader } from '../../../../../src/engine/persistence/aof/command-reader.js';
-import { digestOfDataset } from '../../../../../src/apps/simulator/checkers/dataset-digest.js';
-import { SimulatedWorld } from '../../../../../src/apps/simulator/world/simulated-world.js';
+import { digestOfDataset } from '../../../../simulator/checkers/dataset-digest.js';
+import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
 
 const PORT = 6379;
 const LINES = ['repl-diskless-sync-delay 0', 'protected-mode no', 'save ""', 'appendonly yes'];

@@ -1,0 +1,46 @@
+/**
+ * With `cluster-election-delay fast` a replica is not elected in the first second after the failure of its master if
+ * it knew, when it asked for votes, that another working replica has more data. That one would win in this time.
+ */
+import type { Cluster } from '../../../src/cluster/cluster.js';
+import type { Scene } from '../run/scene.js';
+
+const PRECEDENCE_MS = 1000;
+
+export function checkBestPlaced(scene: Scene): void {
+  const { plan } = scene;
+  if (plan.kind !== 'cluster' || plan.topology.electionDelay !== 'fast') return;
+  // The members of a durable group compare more than their offsets.
+  if (plan.durability !== undefined) return;
+  /** By name of a replica: when its master was last seen working. */
+  const workedMs = new Map<string, number>();
+  /** By name of a replica: why it should not have asked for votes the last time; null: it was right. */
+  const objections = new Map<string, string | null>();
+  scene.on('turn', ({ name }, { cluster }) => {
+    if (cluster?.view.myself.master?.health !== 'failed') workedMs.set(name, scene.world.nowMs);
+  });
+  scene.on('failover-event', ({ name, dataService }, event) => {
+    if (event.kind === 'attempt-started') {
+      const forMs = scene.world.nowMs - (workedMs.get(name) ?? 0);
+      const better = forMs < PRECEDENCE_MS ? betterReplica(dataService?.cluster ?? null) : null;
+      objections.set(
+        name,
+        better === null ? null : `asked for votes after ${forMs} ms; ${better} has more data`,
+      );
+    }
+    if (event.kind !== 'elected' || event.forced || event.masterIsUnable === true || !scene.isBuilt) return;
+    const objection = objections.get(name) ?? null;
+    if (objection !== null) scene.violate('best-placed', `${name} ${objection}`);
+  });
+}
+
+/** Another replica that works and has reported more data than this one has; null: there is none. */
+function betterReplica(cluster: Cluster | null): string | null {
+  if (cluster === null) return null;
+  const { myself } = cluster.view;
+  for (const other of myself.master?.replicas ?? []) {
+    const isWorking = other.health === 'alive' && other.isUsable && !other.neverFailsOver;
+    if (other !== myself && isWorking && other.replicationOffset > cluster.lineage.offset) return other.id;
+  }
+  return null;
+}

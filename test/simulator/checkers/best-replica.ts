@@ -1,0 +1,96 @@
+/**
+ * The leader never promotes a replica that is plainly worse than another one. A replica is better if it has more of the
+ * stream, or if it has the group's data and the chosen one has those of another master. It must also be as eligible:
+ * alive, with an INFO reply as fresh, with the same priority, and with a link to the master that was not down for too
+ * long.
+ */
+import { HAS_TAKEN_OVER } from '../../../src/failover/leadership-steps.js';
+import type { ReplicaFacts } from '../../../src/failover/replica-ranking.js';
+import { MASTER_NAME } from '../world/simulated-sentinels.js';
+import type { Scene } from '../run/scene.js';
+
+/** The replicas are asked at the same time, so their replies arrive within this time. The leader waits no longer. */
+const FRESH_MS = 1000;
+
+export function checkBestReplica(scene: Scene): void {
+  // Members of a durable group decide themselves. Writes that were not acknowledged do not count there.
+  if (scene.plan.durability !== undefined) return;
+  const origins = followOrigins(scene);
+  const successions = followSuccessions(scene);
+  scene.on('failover-event', (member, event) => {
+    if (event.kind !== 'replica-chosen' || event.master.name !== MASTER_NAME) return;
+    const sentinel = member.sentinelService?.sentinel;
+    const master = sentinel?.masters.get(MASTER_NAME);
+    if (sentinel === undefined || master === undefined) return;
+    // After a hand-over the leader has no choice: the successor is the master already, and has all writes of the monitored one.
+    // A greater offset elsewhere belongs to a history that the group had left before.
+    const [former, successor] = [event.master.host, event.peer.host].map((host) => scene.world.nameOf(host));
+    if (event.reasons === HAS_TAKEN_OVER && successions.has(`${former} ${successor}`)) return;
+    const nowMs = sentinel.nowMs();
+    const candidates = [...master.replicas.values()].map((replica) => ({
+      ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
+      origin: origins.get(replica.address.host),
+    }));
+    const { maxMasterLinkDownMs } = master.eligibilityLimits(nowMs);
+    const chosen = candidates.find(({ name }) => name === event.peer.name);
+    if (chosen === undefined) return;
+    const groupOrigin = origins.get(master.address.host);
+    const isBetter = (other: (typeof candidates)[number]): boolean => {
+      if (other.origin !== chosen.origin) return other.origin === groupOrigin;
+      return other.dataGeneration === chosen.dataGeneration && other.offset > chosen.offset;
+    };
+    const better = candidates.find(
+      (other) => isBetter(other) && isAsGood(other, chosen, maxMasterLinkDownMs),
+    );
+    if (better === undefined) return;
+    const text = `${member.name} promotes ${chosen.name} at ${chosen.offset}; ${better.name} is at ${better.offset}`;
+    scene.violate('best-replica', text);
+  });
+}
+
+/** Compares everything except the data. */
+function isAsGood(other: ReplicaFacts, chosen: ReplicaFacts, maxMasterLinkDownMs: number): boolean {
+  return (
+    other.priority === chosen.priority &&
+    !other.suspected &&
+    other.connected &&
+    other.silentMs <= FRESH_MS &&
+    other.infoAgeMs !== null &&
+    other.infoAgeMs <= Math.min(FRESH_MS, chosen.infoAgeMs ?? 0) &&
+    other.promotionRefused === null &&
+    other.masterLinkDownMs >= 0 &&
+    other.masterLinkDownMs <= maxMasterLinkDownMs
+  );
+}
+
+/** The pairs `former successor` in which a server went from master to the replica of one that is a master. The servers show that, not a sentinel. */
+function followSuccessions(scene: Scene): ReadonlySet<string> {
+  const successions = new Set<string>();
+  /** By server: the host that it followed at its last turn; null: it was a master. */
+  const followed = new Map<string, string | null>();
+  const formerMasters = new Set<string>();
+  scene.on('turn', ({ name }, { replication: { role } }) => {
+    const host = role?.link.host ?? null;
+    if (followed.get(name) === host) return;
+    followed.set(name, host);
+    if (host === null) formerMasters.add(name);
+    for (const former of formerMasters) {
+      const successor = scene.world.nameOf(followed.get(former) ?? '');
+      if (followed.get(successor) === null) successions.add(`${former} ${successor}`);
+    }
+  });
+  return successions;
+}
+
+/** By name and by address of a server, also a former address: the initial master whose data the server has. */
+function followOrigins(scene: Scene): ReadonlyMap<string, string> {
+  const origins = new Map<string, string>();
+  scene.on('turn', ({ name, address }, { replication: { role } }) => {
+    if (role === null && !origins.has(name)) origins.set(name, name);
+    if (role?.link.isUp === true)
+      origins.set(name, origins.get(role.link.host) ?? scene.world.nameOf(role.link.host));
+    const origin = origins.get(name);
+    if (origin !== undefined) origins.set(address, origin);
+  });
+  return origins;
+}

@@ -1,0 +1,79 @@
+/**
+ * A server that has shut down in order starts again with exactly the dataset that it had, if it has a log or was to save a
+ * snapshot. That holds whatever the server was doing when the order came.
+ *
+ * FORCE allows the final save to fail, so nothing is promised with it. Keys that expire are left out, because they may
+ * expire in between.
+ */
+import type { DataService } from '../../../src/instance/launch/data-server.js';
+import type { ShutdownOptions } from '../../../src/engine/server/shutdown.js';
+import type { Scene } from '../run/scene.js';
+import { digestOfLasting } from './dataset-digest.js';
+
+interface Order extends ShutdownOptions {
+  /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
+  wasSynchronising: boolean;
+  /** The settings when the final work began. One that comes during that work is too late. */
+  readonly hadSavePoints: boolean;
+  readonly hadLog: boolean;
+}
+
+interface Expectation {
+  readonly digest: string;
+  /** Whether the dataset is in the log. Otherwise it is in the snapshot file. */
+  readonly isLogged: boolean;
+}
+
+export function checkCleanShutdown(scene: Scene): void {
+  /** By member: its latest shutdown. */
+  const orders = new Map<string, Order>();
+  const expected = new Map<string, Expectation>();
+  scene.on('composed', ({ name, dataService }) => {
+    if (dataService === null) return;
+    const report = (options: ShutdownOptions): void => {
+      const { save, appendonly } = dataService.server.config.values;
+      const wasSynchronising = dataService.replication.role?.link.isUp === false;
+      orders.set(name, { ...options, wasSynchronising, hadSavePoints: save.length > 0, hadLog: appendonly });
+    };
+    dataService.server.shutdown.addParticipant({ report });
+  });
+  scene.on('turn', ({ name }, { replication }) => {
+    const order = orders.get(name);
+    if (order !== undefined && replication.role?.link.isUp === false) order.wasSynchronising = true;
+  });
+  scene.on('ending', ({ name, dataService }, how) => {
+    expected.delete(name);
+    const order = orders.get(name);
+    if (how !== 'shutdown' || dataService === null || order === undefined) return;
+    if (!keepsDataset(dataService, order)) return;
+    const { keyspace, config } = dataService.server;
+    expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
+  });
+  scene.on('files-lost', (name, which) => which === 'all' && expected.delete(name));
+  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  scene.on('rewinding', ({ name }) => expected.delete(name));
+  scene.on('started', ({ name, dataService }) => {
+    const expectation = expected.get(name);
+    expected.delete(name);
+    if (expectation === undefined || dataService === null) return;
+    const { keyspace, config } = dataService.server;
+    // A setting that was changed without CONFIG REWRITE makes the server load the other file.
+    if (config.values.appendonly !== expectation.isLogged) return;
+    if (digestOfLasting(keyspace.databases) === expectation.digest) return;
+    const file = expectation.isLogged ? 'log' : 'snapshot';
+    scene.violate('clean-shutdown', `${name} restored another dataset from its ${file} than it had`);
+  });
+}
+
+function keepsDataset(
+  { server, persistence }: DataService,
+  { force, save, wasSynchronising, hadSavePoints, hadLog }: Order,
+): boolean {
+  const { config, persistenceStatus } = server;
+  if (force || persistenceStatus.loading !== null || config.values.appendonly !== hadLog) return false;
+  // A snapshot that arrives during the last fsync comes too late. The former log stays, as if the server had exited at once.
+  if (wasSynchronising && config.values.appendonly && !persistence.aof.isComplete) return false;
+  // As in Redis, a log that cannot be written does not stop a shutdown.
+  if (config.values.appendonly) return persistenceStatus.aofLastWriteOk;
+  return save === 'save' || (save === 'default' && hadSavePoints);
+}

@@ -1,0 +1,43 @@
+/**
+ * Under `vedette serve` a listed member loses its vote only to another server of its name, or because the operator has taken it off
+ * the lists of two members at least. Then all members of the new list have their votes already. A new member whose own list lacks it
+ * may hold its vote meanwhile, but the record must go on listing it, so that it gets the vote back.
+ */
+import { hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import { parseMemberName } from '../../../src/member/model/member-list.js';
+import type { Scene } from '../run/scene.js';
+import type { ServedWorld } from '../serve/served-world.js';
+
+export function checkDeclaredVotes(scene: Scene): void {
+  const world = scene.served?.world;
+  if (world === undefined) return;
+  scene.on('turn', (_, { replication: { group } }) => {
+    const problem = group.isLeading && group.record !== null ? problemOf(world, group.record) : null;
+    if (problem !== null) scene.violate('declared-votes', problem);
+  });
+}
+
+function problemOf(world: ServedWorld, record: GroupRecord): string | null {
+  const { list, former, members } = record;
+  if (list === undefined || former === null) return null;
+  for (const { id, name } of former.members) {
+    if (name === undefined || hasMember(record, id) || members.some((each) => each.name === name)) continue;
+    const isApplicant = !list.names.includes(name) && !list.dismissed.includes(id);
+    const without = [...world.machines.values()].filter(({ options }) =>
+      [...options.members, ...(options.witnesses ?? [])].every((host) => parseMemberName(host) !== name),
+    );
+    const hasStandIn = without.some(({ member }) => {
+      const { name: own, list: wish } = member?.report ?? {};
+      return (
+        own !== undefined &&
+        !list.names.includes(own) &&
+        wish?.names.every((each) => former.members.some((voter) => voter.name === each))
+      );
+    });
+    if (hasStandIn && list.names.includes(name)) continue;
+    if (!isApplicant && without.length < 2) return `${name} loses its vote, although the members list it`;
+    const late = list.names.find((listed) => !former.members.some((each) => each.name === listed));
+    if (late !== undefined) return `${name} loses its vote before ${late} has one`;
+  }
+  return null;
+}

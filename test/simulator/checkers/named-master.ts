@@ -1,0 +1,36 @@
+/**
+ * The epoch at a member's port for Sentinel clients never falls, and rises with each other master. A restarted member has
+ * caught up when it is ready. In the end each port names the leader.
+ */
+import { addressOf } from '../../../src/member/model/member-list.js';
+import type { Announcement } from '../../../src/member/model/report.js';
+import type { Scene } from '../run/scene.js';
+
+export function checkNamedMaster(scene: Scene): void {
+  const { served } = scene;
+  if (served === null) return;
+  const { world } = served;
+  const reports = () =>
+    [...world.machines].flatMap(([host, { member }]) =>
+      world.isRunning(host) && member !== null ? [member.report] : [],
+    );
+  const shown = new Map<string, Announcement & { readonly runId: string }>();
+  served.onLook.push(() => {
+    for (const { name, id, runId, isReady, sentinel } of reports()) {
+      const before = shown.get(`${name} ${id}`);
+      if (sentinel === null || (before?.runId !== runId && !isReady)) continue;
+      const { master, epoch } = sentinel;
+      if (before !== undefined && epoch < before.epoch + Number(master !== before.master))
+        scene.violate(
+          'named-master',
+          `${name} names ${master} in epoch ${epoch}, after ${before.master} in epoch ${before.epoch}`,
+        );
+      shown.set(`${name} ${id}`, { master, epoch, runId });
+    }
+  });
+  scene.on('settled', () => {
+    for (const { name, isReady, sentinel } of reports())
+      if (isReady && sentinel !== null && !world.masters.includes(addressOf(sentinel.master, 'server').host))
+        scene.violate('named-master', `${name} still names ${sentinel.master}`);
+  });
+}

@@ -1,0 +1,53 @@
+/**
+ * The rules of elections for a shard that needs no votes of other masters.
+ *
+ * - A server leads only in a term that a majority of its shard's voters has promised. The count uses the voters' own state.
+ * - The epoch of a winner is greater than that of each winner of an earlier term, because clients and proxies follow the epochs.
+ */
+import type { Epoch } from '../../../src/failover/epoch.js';
+import { membershipsOf } from '../../../src/failover/durable/group-record.js';
+import {
+  compareTerms,
+  formatTerm,
+  NO_TERM,
+  type MemberId,
+  type Term,
+} from '../../../src/failover/durable/term.js';
+import { hasShardElections } from '../plan/plan.js';
+import { electsInShard, keepsShardGuarantees } from '../run/leadership.js';
+import type { Scene } from '../run/scene.js';
+
+export function checkShardLeaders(scene: Scene): void {
+  if (!hasShardElections(scene.plan)) return;
+  const promises = new Map<MemberId, Term>();
+  /** By durable group. */
+  const winners = new Map<MemberId, { readonly term: Term; readonly epoch: Epoch }>();
+  const checkedTerms = new Set<string>();
+  scene.on('turn', (member, { cluster, replication: { group } }) => {
+    if (cluster === null || !group.isEnabled || !group.hasStarted) return;
+    const { record, memberId, promised } = group;
+    if (compareTerms(promised, promises.get(memberId) ?? NO_TERM) > 0) promises.set(memberId, promised);
+    if (record === null || !group.isLeading || checkedTerms.has(formatTerm(record.term))) return;
+    checkedTerms.add(formatTerm(record.term));
+    if (!electsInShard(scene, member) || !keepsShardGuarantees(scene)) return;
+    const hasQuorum = membershipsOf(record).some(({ members, acknowledgements }) => {
+      const voters = members.filter(({ id }) => compareTerms(promises.get(id) ?? NO_TERM, record.term) >= 0);
+      // Fewer suffice if the others cannot acknowledge a write without them, as in a shard of two.
+      return 2 * voters.length > members.length || members.length - voters.length <= acknowledgements;
+    });
+    if (!hasQuorum)
+      scene.violate('shard-leaders', `${member.name} leads in term ${record.term.number} without a majority`);
+  });
+  scene.on('failover-event', (member, event) => {
+    const record = member.dataService?.replication.group.record ?? null;
+    if (event.kind !== 'elected' || record === null || !electsInShard(scene, member)) return;
+    const former = winners.get(record.group);
+    if (former !== undefined && compareTerms(former.term, record.term) >= 0) return;
+    winners.set(record.group, { term: record.term, epoch: event.electedEpoch });
+    if (former !== undefined && event.electedEpoch <= former.epoch && keepsShardGuarantees(scene))
+      scene.violate(
+        'shard-leaders',
+        `${member.name} wins with epoch ${event.electedEpoch}, after one with ${former.epoch}`,
+      );
+  });
+}

@@ -1,0 +1,35 @@
+/** Orders a node to move its slots in a range to another one as a whole, with CLUSTER MIGRATESLOTS. */
+import type { Slot } from '../../../src/cluster/view/slots.js';
+import { SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
+import type { SimulatedCluster } from '../world/simulated-cluster.js';
+import { ownerOf, targetOf } from './slot-move.js';
+
+export interface WholeSlotMove {
+  /** The owner of this slot is the source. */
+  readonly slot: number;
+  /** The range begins with that slot and has this length. Slots of other nodes in it are left out. */
+  readonly count: number;
+  /** Name of the node that shall own the slots. */
+  readonly target: string;
+  /** If the target is a replica, its master shall own the slots. */
+  readonly orItsMaster?: true;
+}
+
+/** Does nothing if the move is not possible now. A node may refuse it. */
+export function moveWholeSlots(world: SimulatedCluster, move: WholeSlotMove): void {
+  const { slot, count } = move;
+  const [source, target] = [ownerOf(world, slot), targetOf(world, move)];
+  if (source === null || target === null || source === target) return;
+  const { slots } = world.cluster(source).view.myself;
+  const words: number[] = [];
+  for (let each = slot; each < Math.min(SLOT_COUNT, slot + count); each++) {
+    if (!slots.has(each as Slot)) continue;
+    if (words.at(-1) === each - 1) words[words.length - 1] = each;
+    else words.push(each, each);
+  }
+  world.send(
+    source,
+    ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...words, 'NODE', world.id(target)],
+    () => undefined,
+  );
+}

@@ -1,0 +1,298 @@
+/** Applies faults to the machines of `vedette serve`. A target is a machine with all its processes. */
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
+import type { Fault, Undo } from '../faults/fault.js';
+import { Injection, type Operators } from '../faults/injection.js';
+import type { Scene } from '../run/scene.js';
+import { DAMAGED_FILES, damageFiles, readFiles, writeFiles, type DamagedFile, type Harm } from './damage.js';
+import type { ServedMachines } from './served-machines.js';
+import { processName, type ServedWorld } from './served-world.js';
+import type { WatchedMachine } from './watched-machine.js';
+
+const LOOK_MS = 50;
+/** A service manager starts a member again this long after it has ended itself. */
+const RESTART_MS = 1000;
+/** A member ends within this time after SIGTERM, unless another fault holds it up. */
+export const STOP_LIMIT_MS = 15_000;
+
+interface Stop {
+  readonly process: VirtualProcess;
+  readonly sinceMs: number;
+  readonly reboots: boolean;
+}
+
+export class ServedInjection extends Injection {
+  private readonly world: ServedWorld;
+  /** By machine: how many faults keep it from starting. */
+  private readonly holds = new Map<string, number>();
+  private readonly stops = new Map<WatchedMachine, Stop>();
+  /** By machine: when its member was found to have ended itself. */
+  private readonly failedMs = new Map<string, number>();
+
+  constructor(
+    scene: Scene,
+    operators: Operators,
+    private readonly group: ServedMachines,
+  ) {
+    super(scene, operators);
+    this.world = group.world;
+    this.look();
+  }
+
+  /** Members need no operator to start their parts or to find their master. */
+  override repair(): void {}
+
+  override findProblem(): string | null {
+    const [stopping] = this.stops.keys();
+    return stopping === undefined ? null : `${stopping.name} is stopping`;
+  }
+
+  /** The end of each fault starts its machine. */
+  protected override startAll(): void {}
+
+  protected override inject(fault: Fault): Undo | null {
+    this.group.noteChange();
+    const undo = this.injectServed(fault);
+    if (undo === null) return null;
+    this.scene.emit('counted', `faults: ${fault.kind}`);
+    return () => {
+      this.group.noteChange();
+      undo();
+    };
+  }
+
+  private injectServed(fault: Fault): Undo | null {
+    const { world, group } = this;
+    switch (fault.kind) {
+      case 'kill':
+        return this.onRunning(fault.target, ({ name }) => this.keepDown(name, () => world.kill(name)));
+      case 'shutdown':
+      case 'reboot':
+        return this.onRunning(fault.target, (machine) => this.stopInOrder(machine, fault.kind === 'reboot'));
+      case 'power-loss':
+        return this.onMachine(fault.target, (machine) => this.cutPower(machine, fault.torn));
+      case 'blackout': {
+        const undos = fault.targets.map((name) =>
+          this.onMachine(name, (each) => this.cutPower(each, fault.torn)),
+        );
+        return () => undos.forEach((undo) => undo?.());
+      }
+      case 'replacement':
+        return this.onMachine(fault.target, (machine) => this.takeDisk(machine));
+      case 'relocation':
+        return this.onMachine(fault.target, (machine) => {
+          const undo = fault.keepsDisk ? this.cutPower(machine, true) : this.takeDisk(machine);
+          if (undo === null) return null;
+          world.virtualWorld.changeAddress(machine.name);
+          group.noteMove();
+          return undo;
+        });
+      case 'damage':
+        return this.onMachine(fault.target, (machine) => this.damage(machine, fault.file, fault.harm));
+      case 'part-kill':
+        return this.onRunning(fault.target, ({ name }) => {
+          world.killPart(name, fault.part, fault.shard);
+          return nothing;
+        });
+      case 'part-pause':
+        return this.onRunning(fault.target, (machine) => {
+          const process = world.virtualWorld.process(processName(machine.name, fault.part, fault.shard));
+          if (process?.isAlive !== true || process.isPaused) return null;
+          process.pause();
+          return whileCounted(machine, 'standstills', () => process.resume());
+        });
+      case 'pause':
+        return this.onRunning(fault.target, (machine) => {
+          const processes = this.processesOf(machine).filter(({ isPaused }) => !isPaused);
+          for (const process of processes) process.pause();
+          return whileCounted(machine, 'standstills', () => processes.forEach((process) => process.resume()));
+        });
+      case 'stall':
+        return this.onRunning(fault.target, (machine) => {
+          for (const process of this.processesOf(machine)) process.stall(fault.forMs);
+          return whileCounted(machine, 'standstills', nothing);
+        });
+      case 'clock-jump':
+        return this.onRunning(fault.target, (machine) => {
+          for (const process of this.processesOf(machine)) process.wallClockOffsetMs += fault.byMs;
+          return nothing;
+        });
+      case 'disk':
+        return this.onRunning(fault.target, (machine) => {
+          const { operation, code, path } = fault;
+          const remove = world.virtualWorld.host(machine.name).disk.faults.add({ operation, code, path });
+          machine.doubt();
+          return whileCounted(machine, 'diskFaults', () => {
+            machine.doubt();
+            remove();
+          });
+        });
+      case 'disk-hang':
+        return this.onRunning(fault.target, (machine) =>
+          whileCounted(
+            machine,
+            'diskFaults',
+            world.virtualWorld.host(machine.name).disk.faults.hang(fault.path),
+          ),
+        );
+      case 'slow-link':
+        return whileCounted(group, 'slowLinks', super.inject(fault) ?? nothing);
+      case 'look-ups':
+        return whileCounted(group, 'nameOutages', super.inject(fault) ?? nothing);
+      default:
+        return super.inject(fault);
+    }
+  }
+
+  private cutPower(machine: WatchedMachine, torn: boolean): Undo {
+    this.group.notePowerLoss(machine);
+    return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
+  }
+
+  /** The table takes a harmed file for a lost disk, unless the member can do without that file. */
+  private damage(machine: WatchedMachine, file: DamagedFile, harm: Harm): Undo | null {
+    const { world, scene } = this;
+    const { name } = machine;
+    const pattern = DAMAGED_FILES[file];
+    const killAnd = (change: () => void): Undo | null => {
+      const act = (): void => {
+        world.kill(name);
+        change();
+        if (file === 'configuration') return;
+        scene.troubledMachines.add(name);
+        scene.on('started', (part) => part.name === name && scene.troubledMachines.delete(name));
+      };
+      return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
+    };
+    if (file === 'log' && (harm === 'cut' || harm === 'emptied') && !this.cutsSyncedWrite(machine, harm))
+      return null;
+    if (harm !== 'older') return killAnd(() => damageFiles(world, name, pattern, harm));
+    const texts = readFiles(world, name, pattern);
+    // A disk that was replaced meanwhile has no file to put back.
+    const hasFiles = (): boolean => readFiles(world, name, pattern).size > 0;
+    return () => (hasFiles() ? killAnd(() => writeFiles(world, name, texts))?.() : undefined);
+  }
+
+  /** A server cannot notice that another process has cut off only its unsynced writes (docs/reference/durability.md). */
+  private cutsSyncedWrite(machine: WatchedMachine, harm: 'cut' | 'emptied'): boolean {
+    const texts = [...readFiles(this.world, machine.name, DAMAGED_FILES.log).values()];
+    const removed = texts.map((text) => text.slice(harm === 'cut' ? text.length / 2 : 0)).join('');
+    return (
+      machine.hasServer &&
+      this.scene.writes.all.some(
+        ({ key, acknowledgedMs }) =>
+          (acknowledgedMs ?? Infinity) < machine.syncedUntilMs && removed.includes(`\n${key}\r`),
+      )
+    );
+  }
+
+  /** One copy of the data always stays. */
+  private takeDisk(
+    machine: WatchedMachine,
+    lose = (): void => this.world.loseDisk(machine.name),
+  ): Undo | null {
+    const { group } = this;
+    const keepsData = (other: WatchedMachine): boolean =>
+      other !== machine && !other.isWitness && other.state !== 'empty';
+    if (!group.machines.includes(machine) || !group.machines.some(keepsData) || machine.diskFaults > 0)
+      return null;
+    return this.keepDown(machine.name, () => {
+      lose();
+      group.noteDiskLoss(machine);
+    });
+  }
+
+  private stopInOrder(machine: WatchedMachine, reboots: boolean): Undo | null {
+    if (this.stops.has(machine)) return null;
+    const { name } = machine;
+    machine.standstills++;
+    this.stops.set(machine, {
+      process: this.world.machine(name).process,
+      sinceMs: this.scene.nowMs,
+      reboots,
+    });
+    return this.keepDown(name, () => this.world.terminate(name));
+  }
+
+  private keepDown(name: string, end: () => void): Undo {
+    this.holds.set(name, (this.holds.get(name) ?? 0) + 1);
+    end();
+    return () => {
+      this.holds.set(name, this.holds.get(name)! - 1);
+      this.startMember(name);
+    };
+  }
+
+  private startMember(name: string): void {
+    const { world, group } = this;
+    const isStopping = [...this.stops.keys()].some((machine) => machine.name === name);
+    if (world.isRunning(name) || isStopping || (this.holds.get(name) ?? 0) > 0) return;
+    group.noteChange();
+    this.failedMs.delete(name);
+    this.scene.emit('noted', `the member of ${name} starts`);
+    world.start(name);
+  }
+
+  /** The work of the service manager. */
+  private look(): void {
+    const { world, scene } = this;
+    for (const [machine, stop] of this.stops) this.followStop(machine, stop);
+    for (const [name, { failure }] of world.machines) {
+      if (failure === null || this.group.machineOf(name) === undefined) continue;
+      if (!this.failedMs.has(name)) {
+        this.failedMs.set(name, scene.nowMs);
+        this.group.noteChange();
+        scene.emit('noted', `the member of ${name} has ended: ${failure.message}`);
+        scene.emit('counted', `members that ended themselves: ${failure.code}`);
+      }
+      if (scene.nowMs - this.failedMs.get(name)! >= RESTART_MS) this.startMember(name);
+    }
+    this.group.look();
+    world.virtualWorld.scheduleAt(scene.nowMs + LOOK_MS, null, () => this.look());
+  }
+
+  private followStop(machine: WatchedMachine, { process, sinceMs, reboots }: Stop): void {
+    const { scene, group } = this;
+    if (process.isAlive) {
+      const isHeldUp =
+        machine.diskFaults > 0 ||
+        machine.standstills > 1 ||
+        this.processesOf(machine).some(({ isPaused }) => isPaused);
+      if (isHeldUp) this.stops.set(machine, { process, sinceMs: scene.nowMs, reboots });
+      else if (scene.nowMs - sinceMs > STOP_LIMIT_MS) {
+        this.stops.delete(machine);
+        scene.violate('clean-stop', `${machine.name} still runs ${STOP_LIMIT_MS / 1000} s after SIGTERM`);
+      }
+      return;
+    }
+    group.noteChange();
+    this.stops.delete(machine);
+    machine.standstills--;
+    // The machine does not sync its disk, so the member must have done that.
+    if (reboots) this.cutPower(machine, false)();
+    this.startMember(machine.name);
+  }
+
+  private processesOf({ name }: WatchedMachine): VirtualProcess[] {
+    return [...this.world.virtualWorld.host(name).processes];
+  }
+
+  private onMachine(target: string, act: (machine: WatchedMachine) => Undo | null): Undo | null {
+    const machine = this.group.machineOf(this.targets.nameOf(target));
+    return machine === undefined || !this.world.machines.has(machine.name) ? null : act(machine);
+  }
+
+  private onRunning(target: string, act: (machine: WatchedMachine) => Undo | null): Undo | null {
+    return this.onMachine(target, (machine) => (this.world.isRunning(machine.name) ? act(machine) : null));
+  }
+}
+
+/** Counts a fault until it ends. */
+function whileCounted<Field extends string>(owner: Record<Field, number>, field: Field, undo: Undo): Undo {
+  owner[field]++;
+  return () => {
+    owner[field]--;
+    undo();
+  };
+}
+
+function nothing(): void {}

@@ -1,0 +1,460 @@
+/** Members of `vedette serve` on virtual machines. Each machine runs the member's process, and the parts that it starts. */
+import { ClientConnection } from '../../../src/client/connection.js';
+import { credentialsFromText } from '../../../src/client/credentials.js';
+import type { DataService } from '../../../src/instance/launch/data-server.js';
+import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';
+import { isError } from '../../../src/base/platform/is-error.js';
+import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../../src/base/platform/virtual/index.js';
+import { watchMembersFile } from '../../../src/member/addresses/members-file.js';
+import { Front } from '../../../src/member/front.js';
+import { Member } from '../../../src/member/member.js';
+import { ServeError } from '../../../src/member/model/errors.js';
+import { shardName } from '../../../src/member/model/layout.js';
+import {
+  addressOf,
+  checkedList,
+  parseMemberName,
+  shardPorts,
+} from '../../../src/member/model/member-list.js';
+import type {
+  AccessSettings,
+  FrontSettings,
+  Machine,
+  MemberSettings,
+  PartKind,
+  RunningProcess,
+} from '../../../src/member/model/settings.js';
+import { passwordHash, passwordToken } from '../../../src/member/model/users.js';
+import { askMember, type Order } from '../../../src/member/peers/protocol.js';
+import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/times.js';
+import type { ClockPlan } from '../plan/plan.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+import { SimulatedWorld } from '../world/simulated-world.js';
+
+export const DIRECTORY = '/data';
+export const PASSWORD = 'secret';
+export const MEMBERS_PATH = '/etc/vedette-members';
+const CONFIG_PATH = '/etc/vedette.conf';
+/** The time from the spawn of a part to its first instruction. */
+const PART_START_MS = 120;
+const LOOK_MS = 20;
+const QUOTA_PERIOD_MS = 100;
+const ORDER_MS = 30_000;
+
+/** The command line of a member. Machines are named by their host names. */
+export interface ServedOptions {
+  readonly members: readonly string[];
+  readonly witnesses?: readonly string[];
+  readonly isCluster?: boolean;
+  /** `--shards` */
+  readonly shardCount?: number;
+  /** The member follows the file {@link MEMBERS_PATH}, which has `members` at its start. */
+  readonly hasMembersFile?: boolean;
+  /** The machine's name in the list, if it is not its host name. */
+  readonly self?: string;
+  /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
+  readonly bindsOwnAddress?: boolean;
+  readonly isOpenToClients?: boolean;
+  readonly isDiscoveryOpen?: boolean;
+  readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
+  readonly refusesWhenCutOff?: boolean;
+  readonly maxMemoryBytes?: number;
+  readonly zone?: string;
+  readonly shardLabel?: string;
+  readonly clock?: ClockPlan;
+  readonly downAfterMs?: number;
+  /** As without `--down-after`. */
+  readonly watchesMachines?: boolean;
+  /** By default as for the flag: 30 s with `watchesMachines`, and none without. */
+  readonly busyTimeoutMs?: number;
+  readonly directives?: readonly string[];
+  /** The machine of `--replicate-from`. */
+  readonly source?: string;
+}
+
+/** One machine, and the latest process of its member. */
+export interface ServedMachine {
+  options: ServedOptions;
+  /** The lines of the password file. */
+  passwords: readonly string[];
+  process: VirtualProcess;
+  member: Member | null;
+  /** The reason why the member has ended by itself. */
+  failure: ServeError | null;
+}
+
+interface OrderRequest {
+  readonly order: Order;
+  readonly subject?: string;
+  readonly password?: string;
+  readonly timeoutMs: number;
+}
+
+export class ServedWorld {
+  readonly virtualWorld: VirtualWorld;
+  /** The servers and sentinels. A server has the name of its machine. */
+  readonly parts: SimulatedWorld;
+  /** Called for each part's process as soon as it exists. */
+  onSpawn: (kind: PartKind, process: VirtualProcess) => void = () => undefined;
+  readonly machines = new Map<string, ServedMachine>();
+  /** By the name of a part's process: tells its member that it has ended. */
+  private readonly exitListeners = new Map<string, (how: string) => void>();
+  /** By the name of the process. */
+  private readonly latestParts = new Map<string, SimulatedMember>();
+
+  constructor(
+    options: WorldOptions = {},
+    private readonly logLevel: LogLevel = 'nothing',
+  ) {
+    this.parts = new SimulatedWorld(options);
+    // The member sees the end of the process, and starts another one.
+    this.parts.onStartFailure = () => undefined;
+    this.virtualWorld = this.parts.virtualWorld;
+    const { onExit } = this.virtualWorld;
+    this.virtualWorld.onExit = (process) => {
+      onExit?.(process);
+      this.exitListeners.get(process.name)?.('status 0');
+    };
+  }
+
+  get nowMs(): number {
+    return this.virtualWorld.nowMs;
+  }
+
+  /** Starts a member unless one runs. Without options it gets those of its last start. */
+  start(host: string, given?: ServedOptions, passwords?: readonly string[]): void {
+    if (this.isRunning(host)) return;
+    const former = this.machines.get(host);
+    const options = given ?? this.machine(host).options;
+    const process = this.virtualWorld.createProcess(host, options.clock);
+    const machine: ServedMachine = {
+      options,
+      passwords: passwords ?? former?.passwords ?? [PASSWORD],
+      process,
+      member: null,
+      failure: null,
+    };
+    this.machines.set(host, machine);
+    const end = (failure: ServeError | null): void => {
+      machine.failure = failure;
+      process.exit(failure === null ? 0 : 1);
+    };
+    try {
+      const member = new Member(this.surroundingsOf(host, process), this.settingsOf(host, machine), end);
+      machine.member = member;
+      this.parts.proxyOwners.set(host, member);
+      process.processes.onSignal('SIGTERM', () => member.stop());
+      member.start();
+    } catch (error) {
+      if (!(error instanceof ServeError)) throw error;
+      end(error);
+    }
+  }
+
+  /** Starts a proxy without a member. */
+  startFront(host: string, options: ServedOptions, settings: Partial<FrontSettings> = {}): Front {
+    const process = this.virtualWorld.createProcess(host);
+    const access = { ...accessOf(options, () => [PASSWORD]), ...settings };
+    const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
+      process.exit(0),
+    );
+    this.parts.proxyOwners.set(host, front);
+    front.start();
+    return front;
+  }
+
+  machine(host: string): ServedMachine {
+    const machine = this.machines.get(host);
+    if (machine === undefined) throw new Error(`no member was started on ${host}`);
+    return machine;
+  }
+
+  isRunning(host: string): boolean {
+    return this.machines.get(host)?.process.isAlive === true;
+  }
+
+  isReady(host: string): boolean {
+    return this.isRunning(host) && this.machine(host).member?.isReady === true;
+  }
+
+  /** The running server of a machine. @param shard its number, with `--shards` */
+  serverOf(host: string, shard?: number): DataService | null {
+    return this.latestParts.get(processName(host, 'server', shard))?.dataService ?? null;
+  }
+
+  /** The machines whose servers are masters that may write. */
+  get masters(): string[] {
+    return this.mastersOf();
+  }
+
+  mastersOf(shard?: number): string[] {
+    return [...this.machines.keys()].filter(
+      (host) => this.serverOf(host, shard)?.replication.group.isLeading === true,
+    );
+  }
+
+  notesOf(host: string): readonly string[] {
+    return this.isRunning(host) ? (this.machine(host).member?.report.notes ?? []) : [];
+  }
+
+  terminate(host: string): void {
+    this.machine(host).process.signal('SIGTERM');
+  }
+
+  /** SIGKILL to the member, whose parts end with it. */
+  kill(host: string): void {
+    this.announceEnd(host, 'kill');
+    for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
+  }
+
+  killPart(host: string, kind: PartKind, shard?: number): void {
+    const name = processName(host, kind, shard);
+    const process = this.virtualWorld.process(name);
+    if (process?.isAlive !== true) return;
+    const part = this.latestParts.get(name);
+    if (part?.isRunning === true) for (const listener of this.parts.onKill) listener(part, 'kill');
+    process.kill();
+    this.exitListeners.get(name)?.('SIGKILL');
+  }
+
+  /** Freezes all processes of a machine until the returned function is called. */
+  freeze(host: string): () => void {
+    const processes = [...this.virtualWorld.host(host).processes];
+    for (const process of processes) process.pause();
+    return () => processes.forEach((process) => process.resume());
+  }
+
+  /** Lets time pass, of which these machines run a fifth, as under a container's quota. */
+  starve(hosts: () => readonly string[], forMs: number): void {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; this.advance(0.2 * QUOTA_PERIOD_MS)) {
+      const resumptions = hosts().map((host) => this.freeze(host));
+      this.advance(0.8 * QUOTA_PERIOD_MS);
+      for (const resume of resumptions) resume();
+    }
+  }
+
+  losePower(host: string, torn = true): void {
+    this.announceEnd(host, 'power-loss');
+    this.virtualWorld.host(host).powerLoss({ torn });
+  }
+
+  loseDisk(host: string): void {
+    this.announceEnd(host, 'replacement');
+    this.virtualWorld.host(host).powerLoss();
+    const { disk } = this.virtualWorld.host(host);
+    if (disk.status(DIRECTORY) !== null) disk.removeTree(DIRECTORY);
+    disk.syncDirectory('/');
+  }
+
+  /** Gives an operator's order. Returns the refusal, or null. */
+  order(host: string, order: Order, subject?: string, password?: string): string | null {
+    const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
+    let outcome: string | null | undefined;
+    this.sendOrder(
+      process,
+      host,
+      { order, subject, password, timeoutMs: ORDER_MS },
+      (refusal) => (outcome = refusal),
+    );
+    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
+    process.exit(0);
+    return outcome ?? null;
+  }
+
+  /** As {@link order}, without letting time pass. */
+  sendOrder(
+    process: VirtualProcess,
+    host: string,
+    { order, subject, password, timeoutMs }: OrderRequest,
+    done: (refusal: string | null) => void,
+  ): void {
+    const { hash } = process;
+    const { options, passwords } = this.machine(host);
+    const connection = new ClientConnection(process, {
+      address: addressOf(parseMemberName(options.self ?? host), 'peers'),
+    });
+    const passwordTokens = [passwordToken(hash, passwordHash(hash, password ?? passwords[0]))];
+    askMember(
+      connection,
+      { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject },
+      timeoutMs,
+      (answer) => {
+        connection.close();
+        done(isError(answer) ? answer.message : null);
+      },
+    );
+  }
+
+  advance(ms: number): void {
+    this.virtualWorld.advance(ms);
+  }
+
+  /** Lets time pass until the condition holds. @throws Error if it does not hold in time */
+  until(condition: () => boolean, limitMs: number): void {
+    this.parts.untilHolds(condition, limitMs, () => {
+      const notes = [...this.machines.keys()].map((host) => `${host}: ${this.notesOf(host).join(' ')}`);
+      return [condition.toString(), ...notes].join('\n');
+    });
+  }
+
+  /** As {@link until}, for a caller to which both outcomes mean something. The linter demands that it uses the result. */
+  holdsWithin(condition: () => boolean, limitMs: number): boolean {
+    const endMs = this.nowMs + limitMs;
+    while (!condition()) {
+      if (this.nowMs > endMs) return false;
+      this.advance(LOOK_MS);
+    }
+    return true;
+  }
+
+  private announceEnd(host: string, how: 'kill' | 'power-loss' | 'replacement'): void {
+    for (const part of this.parts.members) {
+      if (part.isRunning && part.host.name === host)
+        this.parts.onKill.forEach((listener) => listener(part, how));
+    }
+  }
+
+  private partOf(host: string, kind: PartKind, configPath: string, shard?: number): SimulatedMember {
+    const { self = host, isCluster = false } = this.machine(host).options;
+    const definition = {
+      name: kind === 'server' && shard === undefined ? host : processName(host, kind, shard),
+      host,
+      kind,
+      port:
+        shard !== undefined
+          ? shardPorts(parseMemberName(self), shard)[0]
+          : addressOf(parseMemberName(self), isCluster ? 'clients' : kind).port,
+      lines: [],
+      logLevel: this.logLevel,
+      part: { processName: processName(host, kind, shard), configPath },
+    };
+    return this.parts.members.find(({ name }) => name === definition.name) ?? this.parts.register(definition);
+  }
+
+  private settingsOf(host: string, machine: ServedMachine): MemberSettings {
+    const { options, process } = machine;
+    const { source, directives = [] } = options;
+    process.host.disk.put(CONFIG_PATH, `${directives.join('\n')}\n`);
+    const valueOf = (name: string): string | undefined =>
+      directives.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1);
+    const logName = valueOf('appendfilename') ?? 'appendonly.aof';
+    return {
+      ...accessOf(options, () => machine.passwords),
+      ...(options.bindsOwnAddress === true ? { bindHost: process.host.address } : {}),
+      presentList: options.hasMembersFile === true ? this.membersFileOf(host, machine) : undefined,
+      self: parseMemberName(options.self ?? host),
+      machineAddresses: [process.host.address],
+      directory: DIRECTORY,
+      isOpenToClients: options.isOpenToClients,
+      isDiscoveryOpen: options.isDiscoveryOpen,
+      externalReplicaLogin: options.externalReplicaLogin,
+      refusesWhenCutOff: options.refusesWhenCutOff,
+      zone: options.zone ?? '',
+      shardLabel: options.shardLabel ?? '',
+      downAfterMs: options.downAfterMs ?? 1000,
+      watchesMachines: options.watchesMachines,
+      busyTimeoutMs:
+        options.busyTimeoutMs ?? (options.watchesMachines === true ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
+      maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
+      isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
+      tlsFiles: null,
+      config: {
+        path: CONFIG_PATH,
+        snapshotFile: 'dump.rdb',
+        oldLogFile: logName,
+        manifestFile: `${valueOf('appenddirname') ?? 'appendonlydir'}/${logName}.manifest`,
+      },
+      source:
+        source === undefined
+          ? null
+          : {
+              address: { host: source, port: 6379 },
+              credentials: credentialsFromText(undefined, undefined),
+              usesTls: false,
+              network: process.network,
+            },
+      logLevel: this.logLevel,
+      logFormat: 'redis',
+    };
+  }
+
+  private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['presentList'] {
+    process.host.disk.put(MEMBERS_PATH, options.members.join());
+    const log = this.surroundingsOf(host, process).logOf('member');
+    return watchMembersFile(
+      process.disk,
+      log,
+      MEMBERS_PATH,
+      parseMemberName(options.self ?? host),
+      undefined,
+      options.shardCount,
+    );
+  }
+
+  private surroundingsOf(host: string, process: VirtualProcess): Machine {
+    const log = createLogger({
+      platform: process,
+      level: this.logLevel,
+      file: '',
+      role: 'P',
+      format: 'redis',
+    });
+    return {
+      platform: process,
+      network: process.network,
+      logOf: () => log,
+      startProcess: (kind, path, onExit, shard) => this.startPart(host, kind, path, onExit, shard?.number),
+    };
+  }
+
+  private startPart(
+    host: string,
+    kind: PartKind,
+    path: string,
+    onExit: (how: string) => void,
+    shard?: number,
+  ): RunningProcess {
+    const machine = this.machine(host);
+    const name = processName(host, kind, shard);
+    const process = this.virtualWorld.createProcess(name, { ...machine.options.clock, host });
+    const part = this.partOf(host, kind, path, shard);
+    this.latestParts.set(name, part);
+    const tell = (how: string): void => {
+      this.exitListeners.delete(name);
+      machine.process.post(() => onExit(how));
+    };
+    this.exitListeners.set(name, tell);
+    let isListening = false;
+    process.post(() => {
+      isListening = true;
+      try {
+        part.startIn(process);
+      } catch (error) {
+        if (!(error instanceof Error)) throw error;
+        this.parts.onStartFailure(part, error.message);
+      }
+    }, PART_START_MS);
+    this.onSpawn(kind, process);
+    return {
+      kill: (signal) => {
+        if (signal === 'SIGTERM' && isListening) process.signal(signal);
+        else if (process.isAlive) this.killPart(host, kind, shard);
+      },
+    };
+  }
+}
+
+export function processName(host: string, kind: PartKind, shard?: number): string {
+  return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
+}
+
+function accessOf(options: ServedOptions, passwords: () => readonly string[]): AccessSettings {
+  const namesOf = (hosts: readonly string[] = []) => hosts.map((host) => parseMemberName(host));
+  const list = checkedList(
+    namesOf(options.members),
+    namesOf(options.witnesses),
+    options.isCluster === true,
+    options.shardCount,
+  );
+  return { list, bindHost: '0.0.0.0', passwords, listenTls: null };
+}

@@ -1,0 +1,75 @@
+/** A client that knows only the proxy. It keeps one connection, sends pipelines, and never sends a command again. */
+import type { HostAndPort } from '../../../src/client/address.js';
+import { CommandLink } from '../../../src/client/command-link.js';
+import type { Timer } from '../../../src/base/platform/platform.js';
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
+import { between } from '../plan/draw.js';
+import type { Scene } from '../run/scene.js';
+import type { RunClient } from './client.js';
+
+const LONGEST_PIPELINE = 6;
+/** With this many replies outstanding the client sends no further pipeline. */
+const MOST_PENDING = 24;
+
+export function logIn({ world }: Scene, link: CommandLink): void {
+  if (world.clientPassword !== null) link.send(['AUTH', world.clientPassword], null);
+}
+
+export abstract class ProxyUser implements RunClient {
+  acknowledgedCount = 0;
+  private link: CommandLink | null = null;
+  private timer: Timer | null = null;
+
+  /** @param tags each of its keys begins with one of them */
+  constructor(
+    protected readonly scene: Scene,
+    protected readonly process: VirtualProcess,
+    private readonly proxy: HostAndPort,
+    protected readonly tags: readonly string[],
+  ) {}
+
+  get name(): string {
+    return this.process.name;
+  }
+
+  get awaitsLastReplies(): boolean {
+    return this.timer === null && this.link !== null && this.link.pendingCount > 0;
+  }
+
+  start(): void {
+    this.think((this.link = this.connect()));
+  }
+
+  protected connect(): CommandLink {
+    const onClose = (): void => this.scene.violate('proxy-errors', `the proxy has disconnected ${this.name}`);
+    const link = new CommandLink(
+      this.process.network,
+      this.proxy,
+      {},
+      { onConnect: () => undefined, onClose },
+    );
+    logIn(this.scene, link);
+    return link;
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  /** Adds a command or a transaction to a pipeline. */
+  protected abstract send(link: CommandLink): void;
+
+  private think(link: CommandLink): void {
+    const { random, timers } = this.process;
+    const { workload, proxyThinkMs = workload.thinkMs } = this.scene.plan;
+    this.timer = timers.after(between(random, 1, 2 * proxyThinkMs), () => {
+      if (link.pendingCount < MOST_PENDING) {
+        link.cork();
+        for (let left = between(random, 1, LONGEST_PIPELINE); left > 0; left--) this.send(link);
+        link.uncork();
+      }
+      this.think(link);
+    });
+  }
+}
