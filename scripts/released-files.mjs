@@ -1,7 +1,7 @@
 /**
  * Writes the files of this version to test/compatibility/VERSION-COMMIT/, with a description of their contents: a snapshot, an
  * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs,
- * released-extensions.mjs and released-members.mjs.
+ * released-extensions.mjs, released-members.mjs and released-migrations.mjs.
  * `npm run release:record` runs it for a release. A test opens the files with every later version.
  */
 import {
@@ -28,6 +28,7 @@ import {
   until,
 } from './released-groups.mjs';
 import { recordArchive, recordEncryptedArchive, recordMembers } from './released-members.mjs';
+import { recordMigrations } from './released-migrations.mjs';
 
 const target = releaseFolder();
 const work = mkdtempSync(join(tmpdir(), 'vedette-files-'));
@@ -49,6 +50,12 @@ try {
     'stopped-members': await recordMembers(join(target, 'files', 'stopped-members'), { isStopped: true }),
     witness: await recordMembers(join(target, 'files', 'witness'), { hasWitness: true }),
     'cluster-members': await recordMembers(join(target, 'files', 'cluster-members'), { isCluster: true }),
+    'sharded-members': await recordMembers(join(target, 'files', 'sharded-members'), { shardCount: 2 }),
+    'resharding-members': await recordMembers(join(target, 'files', 'resharding-members'), {
+      shardCount: 2,
+      goalShardCount: 3,
+    }),
+    migrations: await recordMigrations(join(target, 'files', 'migrations')),
     archive: await recordArchive(...folders('archive')),
     'encrypted-archive': await recordEncryptedArchive(join(target, 'files', 'encrypted-archive')),
   };

@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -14,9 +14,10 @@ import { startServer } from '../dist/index.js';
 import { ServedMembers } from '../test/support/served-members.mjs';
 import { FAR_FUTURE_MS } from './released-extensions.mjs';
 import { until } from './released-groups.mjs';
+import { runUntilRequest } from './released-interruption.mjs';
 
 const VEDETTE = fileURLToPath(new URL('../bin/vedette', import.meta.url));
-const PORT = 7411;
+export const PORT = 7411;
 const [PROXY_DISTANCE, SERVER_DISTANCE] = [1000, 10_000];
 
 /** The file of `--config`. Commands override its first two lines. */
@@ -36,8 +37,10 @@ const SETTINGS = ['maxmemory-policy', 'notify-keyspace-events', 'slowlog-max-len
 /**
  * The folders `1` to `3` of a group, or `1` to `9` of a cluster. A master was killed and came back, and the users, the settings and
  * the members' secret have changed. The folders are copied as after a power failure, or with `isStopped` after an orderly stop.
+ * With `goalShardCount` a resharding was interrupted between two slot moves.
  */
-export async function recordMembers(target, { hasWitness, isCluster = false, isStopped } = {}) {
+export async function recordMembers(target, options = {}) {
+  const { hasWitness, isCluster = false, isStopped, shardCount, goalShardCount } = options;
   const group = new ServedMembers(PORT);
   const numbers = Array.from({ length: isCluster ? 9 : 3 }, (_, index) => index + 1);
   const holders = hasWitness ? [1, 2] : numbers;
@@ -46,6 +49,7 @@ export async function recordMembers(target, { hasWitness, isCluster = false, isS
   const flags = ['--config', configuration];
   if (hasWitness) flags.push('--witness', group.nameOf(3));
   if (isCluster) flags.push('--cluster');
+  if (shardCount !== undefined) flags.push('--shards', String(shardCount));
   const clients = [];
   const connect = (number, port) => {
     const client = new Redis({
@@ -80,9 +84,14 @@ export async function recordMembers(target, { hasWitness, isCluster = false, isS
     await change(client, CHANGES.without);
     group.start(first, holders, ...flags);
     await group.untilReady(...numbers);
-    // The masters of a cluster return to their places.
-    if (!isCluster && (await isMaster(first))) throw new Error('There was no failover');
+    // The masters of shards return to their machines.
+    if (!isCluster && shardCount === undefined && (await isMaster(first)))
+      throw new Error('There was no failover');
     await write(client, 'after');
+    if (goalShardCount !== undefined) {
+      const args = ['group', 'reshard', group.nameOf(other), '--shards', String(goalShardCount)];
+      await runUntilRequest(args, group.environment, /MIGRATESLOTS/, 2);
+    }
     await client.call('WAITAOF', 1, replicaCount, 0);
     const contents = await describeContents(client);
 
@@ -91,7 +100,8 @@ export async function recordMembers(target, { hasWitness, isCluster = false, isS
     for (const number of numbers) copyMember(group, number, join(target, String(number)));
     const { id } = JSON.parse(readFileSync(join(target, '1', 'member', 'member.json'), 'utf8')).group;
     const directives = DIRECTIVES;
-    return { port: PORT, password: 'secret', group: id, holders, isCluster, directives, ...contents };
+    const shape = { holders, isCluster, shardCount, goalShardCount };
+    return { port: PORT, password: 'secret', group: id, ...shape, directives, ...contents };
   } finally {
     for (const client of clients) client.disconnect();
     await group.close();
@@ -119,17 +129,18 @@ async function describeContents(client) {
   };
 }
 
-async function killAtOnce(group, numbers) {
+export async function killAtOnce(group, numbers) {
   const pids = numbers.flatMap((number) => group.pidsOf(number));
   for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
   for (const number of numbers) await group.members.get(number).exit;
 }
 
-function copyMember(group, number, to) {
+export function copyMember(group, number, to) {
   const from = group.folderOf(number);
   cpSync(from, to, { recursive: true, filter: (path) => !/\.(log|lock)$/.test(path) });
-  for (const part of ['server', 'sentinel'].map((kind) => join(to, 'member', `${kind}.conf`))) {
-    if (!existsSync(part)) continue;
+  for (const name of readdirSync(to, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.conf')) continue;
+    const part = join(to, name);
     const text = readFileSync(part, 'latin1').replaceAll(from, '.').replaceAll(group.directory, '..');
     writeFileSync(part, text, 'latin1');
   }
@@ -231,7 +242,7 @@ async function run(...args) {
   return (await promisify(execFile)(process.execPath, [VEDETTE, ...args])).stdout;
 }
 
-async function write(server, prefix) {
+export async function write(server, prefix) {
   for (let count = 0; count < 3; count++) await server.call('INCR', `${prefix}:counter`);
   await server.call('RPUSH', `${prefix}:list`, 'a', 'b', 'c');
   await server.call('HSET', `${prefix}:hash`, 'field', 'value');

@@ -1,33 +1,27 @@
-/**
- * Members of `vedette serve` start from the folders that a released version left, and have their data, users and settings. Virtual
- * machines get the recorded addresses, so this is an upgrade in place.
- */
-import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+/** Members of `vedette serve` start from the directories that a released version left, and have their data, users and settings. */
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Reply } from '../../src/client/reply.js';
-import { DAMAGED_FILES, readFiles } from '../simulator/serve/damage.js';
-import { DIRECTORY, ServedWorld } from '../simulator/serve/served-world.js';
+import { DAMAGED_FILES } from '../simulator/serve/damage.js';
+import { DIRECTORY, type ServedWorld } from '../simulator/serve/served-world.js';
 import { freeMemberPort } from '../support/ports.js';
-import { connect, untilReady } from '../support/served-calls.js';
+import { connect } from '../support/served-calls.js';
 import { ServedMembers } from '../support/served-members.mjs';
+import { runVedetteIn } from '../support/virtual-commands.js';
+import { filesIn, hostOf, numbersIn, startedFrom, type RecordedMembers } from './recorded-members.js';
 import { contentsOf, filesOf, RELEASES } from './releases.js';
 
-interface RecordedGroup {
-  readonly port: number;
+interface RecordedGroup extends RecordedMembers {
   readonly password: string;
   readonly group: string;
-  /** The numbers of the members with data. */
-  readonly holders: readonly number[];
   readonly counters: Readonly<Record<string, string>>;
-  /** This field and the following ones are recorded since 0.3.0. */
-  readonly isCluster?: boolean;
-  /** The lines of `--config`. */
-  readonly directives?: readonly string[];
-  /** Lines of ACL LIST. */
+  /** Lines of ACL LIST. These and the settings are recorded since 0.3.0. */
   readonly users?: readonly string[];
   readonly settings?: Readonly<Record<string, string>>;
+  /** The goal of an interrupted resharding. */
+  readonly goalShardCount?: number;
 }
 
 const KINDS = [
@@ -35,12 +29,12 @@ const KINDS = [
   { kind: 'stopped-members', title: 'three members after an orderly stop' },
   { kind: 'witness', title: 'two members and a witness' },
   { kind: 'cluster-members', title: 'a cluster of nine members' },
+  { kind: 'sharded-members', title: 'three members with two shards' },
+  { kind: 'resharding-members', title: 'three members on their way from two shards to three' },
 ];
 const PREFIXES = ['after', 'before', 'without'];
 const KEYS_OF_A_PREFIX = 4;
-const [PROXY_DISTANCE, SERVER_DISTANCE, SENTINEL_DISTANCE] = [1000, 10_000, 20_000];
-/** A moment after each release, and before the recorded keys expire. */
-const START_MS = Date.UTC(2090, 0);
+const [PROXY_DISTANCE, SERVER_DISTANCE, SENTINEL_DISTANCE, SHARD_DISTANCE] = [1000, 10_000, 20_000, 20];
 
 const groups = RELEASES.flatMap((release) =>
   KINDS.map(({ kind, title }) => ({
@@ -52,53 +46,9 @@ const groups = RELEASES.flatMap((release) =>
   })).filter(({ folder }) => existsSync(folder)),
 );
 
-const hostOf = (number: number): string => `127.0.7.${number}`;
-const numbersIn = (folder: string): number[] => readdirSync(folder).map(Number);
-
-function filesIn(folder: string): string[] {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return names.filter((name) => statSync(join(folder, name)).isFile());
-}
-
-/** Since 0.3.0 a vote names its own file and the log by their identities on the disk, and does not count in a copy. */
-function makeOriginal(world: ServedWorld, host: string): void {
-  const { disk } = world.virtualWorld.host(host);
-  const idOf = (path: string): string => disk.identity(path)!.id;
-  const [log] = readFiles(world, host, DAMAGED_FILES.log).keys();
-  for (const [path, text] of readFiles(world, host, DAMAGED_FILES.vote)) {
-    const withOrigin = text.replace(/(?<="origin": ")[^"]*/, `<${idOf(dirname(path))} ${idOf(path)}>`);
-    disk.put(
-      path,
-      withOrigin.replace(/(?<="log": ")[^"]*/, () => idOf(log)),
-    );
-  }
-}
-
-function startedFrom(folder: string, { port, holders, isCluster, directives }: RecordedGroup): ServedWorld {
-  const world = new ServedWorld({ startMs: START_MS });
-  const { virtualWorld } = world;
-  const numbers = numbersIn(folder);
-  const nameOf = (number: number): string => `${hostOf(number)}:${port}`;
-  for (const number of numbers) {
-    const host = hostOf(number);
-    virtualWorld.host(host).switchOff();
-    virtualWorld.changeAddress(host, host);
-    for (const name of filesIn(join(folder, String(number)))) {
-      const text = readFileSync(join(folder, String(number), name), 'latin1');
-      virtualWorld.host(host).disk.put(join(DIRECTORY, name), text);
-    }
-    makeOriginal(world, host);
-  }
-  const members = holders.map(nameOf);
-  const witnesses = numbers.filter((number) => !holders.includes(number)).map(nameOf);
-  for (const number of numbers)
-    world.start(hostOf(number), { members, witnesses, isCluster, directives, self: nameOf(number) });
-  untilReady(world, numbers.map(hostOf));
-  return world;
-}
-
 describe.each(groups)('the folders of release $release give $title', ({ folder, recorded }) => {
-  const { port, password, group, holders, counters, isCluster, users, settings } = recorded;
+  const { port, password, group, holders, counters, isCluster, users, settings, shardCount, goalShardCount } =
+    recorded;
   const [serverPort, proxyPort] = isCluster ? [port, port + PROXY_DISTANCE] : [port + SERVER_DISTANCE, port];
 
   function logIn(world: ServedWorld, number: number, atPort: number): (...args: string[]) => Reply {
@@ -131,7 +81,13 @@ describe.each(groups)('the folders of release $release give $title', ({ folder, 
 
   function expectData(world: ServedWorld): void {
     expect(Object.keys(counters)).toEqual(PREFIXES.map((prefix) => `${prefix}:counter`));
-    const keyCounts = holders.map((number) => Number(logIn(world, number, serverPort)('DBSIZE')));
+    const ports = Array.from(
+      { length: goalShardCount ?? shardCount ?? 1 },
+      (_, index) => serverPort + index * SHARD_DISTANCE,
+    );
+    const keyCounts = holders.flatMap((number) =>
+      ports.map((each) => Number(logIn(world, number, each)('DBSIZE'))),
+    );
     const copyCount = Math.min(holders.length, 3);
     expect(keyCounts.reduce((sum, count) => sum + count)).toBe(
       copyCount * PREFIXES.length * KEYS_OF_A_PREFIX,
@@ -165,12 +121,17 @@ describe.each(groups)('the folders of release $release give $title', ({ folder, 
     }
   }
 
-  test('their group, data, users and settings, and outlive the loss of a master', () => {
+  test('their group, data, users and settings, and outlive the loss of a master', async () => {
     const world = startedFrom(folder, recorded);
     expectOwnFiles(world);
+    if (goalShardCount !== undefined) {
+      const args = ['group', 'reshard', `${hostOf(1)}:${port}`, '--shards', String(goalShardCount)];
+      const { status, output } = await runVedetteIn(world.virtualWorld, [...args, '--password', password]);
+      expect([status, output]).toEqual([0, expect.stringContaining(`has ${goalShardCount} shards`)]);
+    }
     expectData(world);
     expectChanges(world);
-    const [master] = world.masters;
+    const [master] = shardCount === undefined ? world.masters : world.mastersOf(1);
     world.kill(master);
     const ask = logIn(
       world,
