@@ -28,7 +28,7 @@ const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
-  from: 'c1cdee8b',
+  from: '6b698dff',
   'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),

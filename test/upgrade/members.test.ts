@@ -25,9 +25,9 @@ function untilVotersAreDeclared(group: MixedGroup): void {
   group.until(() => voters().length === hosts.length);
 }
 
-function electingHosts({ hosts, current }: MixedGroup): string[] {
-  return hosts.filter(
-    (host) => current.machines.has(host) && current.serverOf(host)?.cluster?.view.electsInShard === true,
+function electingHosts(group: MixedGroup): string[] {
+  return group.hosts.filter(
+    (host) => group.worldOf(host).serverOf(host)?.cluster?.view.electsInShard === true,
   );
 }
 
@@ -189,7 +189,6 @@ test('a cluster is upgraded, although masters fail meanwhile, and members can go
   survivesItsMaster(group);
   group.start(master, group.worldOf(master));
   group.untilReady();
-  expect(electingHosts(group)).toEqual([]);
   for (const host of 'gcdh') group.restart(host);
   untilVotersAreDeclared(group);
   group.until(() => electingHosts(group).length === group.hosts.length);
@@ -198,6 +197,18 @@ test('a cluster is upgraded, although masters fail meanwhile, and members can go
   group.expectAllWrites();
   for (const host of masters) group.start(host, group.released);
   group.untilReady();
-  expect(electingHosts(group)).toEqual([]);
+  group.until(() => electingHosts(group).length === group.hosts.length);
+  survivesItsMaster(group);
+});
+
+test('a sharded group is upgraded, although a machine fails meanwhile, and members can go back', () => {
+  const group = new MixedGroup({ ...THREE, shardCount: 2 });
+  group.restart('b');
+  const { master } = group;
+  survivesItsMaster(group);
+  group.start(master, group.worldOf(master));
+  group.untilReady();
+  for (const host of 'ac') group.restart(host);
+  group.restart('b', group.released);
   survivesItsMaster(group);
 });

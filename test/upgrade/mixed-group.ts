@@ -1,4 +1,5 @@
 /** A group in virtual time in which each member runs the code of this checkout, or the build of the last release. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
@@ -9,7 +10,11 @@ import { connect, LIMIT_MS } from '../support/served-calls.js';
 
 /** Without a commit it is that of the last release. */
 export async function worldOfRelease(commit?: string): Promise<typeof ServedWorld> {
-  const module = join(await builtRelease(commit), 'dist', 'simulator', 'serve', 'served-world.js');
+  const dist = join(await builtRelease(commit), 'dist');
+  // Only 0.5.0 has the simulator in apps/.
+  const module = ['simulator', 'apps/simulator']
+    .map((directory) => join(dist, directory, 'serve', 'served-world.js'))
+    .find(existsSync)!;
   return ((await import(pathToFileURL(module).href)) as { ServedWorld: typeof ServedWorld }).ServedWorld;
 }
 
@@ -46,10 +51,15 @@ export class MixedGroup {
 
   /** The member that takes the writes. */
   get master(): string {
+    const { shardCount } = this.options;
+    const shards =
+      shardCount === undefined ? [undefined] : Array.from({ length: shardCount }, (_, index) => index + 1);
     const leads = (host: string): boolean => {
       const world = this.worldOf(host);
-      return (
-        world.masters.includes(host) && world.serverOf(host)!.server.keyspace.databases[0].exists('numbers')
+      return shards.some(
+        (shard) =>
+          world.mastersOf(shard).includes(host) &&
+          world.serverOf(host, shard)!.server.keyspace.databases[0].exists('numbers'),
       );
     };
     return this.hosts.find(leads)!;

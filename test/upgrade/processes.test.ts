@@ -22,9 +22,7 @@ test.skipIf(process.platform !== 'linux')(
     members.program = current;
     for (const number of THREE) {
       await expect.poll(verdict, PATIENTLY).toMatch(/^HEALTHY/);
-      expect(await outputOf('verify', members.nameOf(1))).toMatch(
-        /^INCOMPLETE.*a release without this check/s,
-      );
+      expect(await outputOf('verify', members.nameOf(1))).toMatch(/^CONSISTENT/);
       await restartEach(members, [number], THREE);
     }
     expect(await outputOf('verify', members.nameOf(1))).toMatch(/^CONSISTENT/);

@@ -15,9 +15,9 @@ import { MixedGroup } from './mixed-group.js';
 const CURRENT = { assess, Survey, targetOfMembers };
 const RELEASED = {} as typeof CURRENT;
 for (const path of [
-  'monitoring/model/assess.js',
-  'monitoring/reading/survey.js',
-  'tool/serve/member-target.js',
+  'operations/monitoring/model/assess.js',
+  'operations/monitoring/reading/survey.js',
+  'apps/vedette/serve/member-target.js',
 ])
   Object.assign(RELEASED, await import(pathToFileURL(join(await builtRelease(), 'dist', path)).href));
 
