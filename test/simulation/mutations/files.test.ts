@@ -2,6 +2,7 @@
 import { Eligibility } from '../../../src/cluster/eligibility.js';
 import { Rewrites } from '../../../src/engine/persistence/aof/rewrites.js';
 import { DatasetLoss } from '../../../src/engine/persistence/dataset-loss.js';
+import { Saving } from '../../../src/engine/persistence/saving.js';
 import {
   TemporaryFile,
   TemporaryFiles,
@@ -10,6 +11,7 @@ import {
 import type { Disk } from '../../../src/base/platform/platform.js';
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
 import type { Server } from '../../../src/engine/server/server.js';
+import type { ShutdownOptions } from '../../../src/engine/server/shutdown.js';
 import { SNAPSHOTTING } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import {
@@ -113,6 +115,20 @@ testMutations([
     apply: shareTemporaryNames,
     plan: stoppedDuringSave,
     rules: ['one-writer'],
+  },
+  {
+    name: 'a shutdown takes the save that it aborts for the final one',
+    apply: () =>
+      patch(
+        Saving,
+        'finish' as never,
+        (finish: (options: ShutdownOptions) => boolean) =>
+          function (this: Saving, options: ShutdownOptions) {
+            return finish.call(this, this.isRunning ? { ...options, save: 'nosave' } : options);
+          } as never,
+      ),
+    plan: stoppedDuringSave,
+    rules: ['clean-shutdown'],
   },
   {
     name: 'a replica does not say that it has lost its dataset',

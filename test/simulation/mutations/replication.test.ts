@@ -4,10 +4,11 @@ import { CommandBuffer } from '../../../src/engine/persistence/aof/command-buffe
 import { KeyspaceLoader } from '../../../src/engine/persistence/loading/keyspace-loader.js';
 import { SnapshotWalk } from '../../../src/engine/persistence/snapshot/snapshot-walk.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
+import { Replication } from '../../../src/replication/replication.js';
 import { History } from '../../../src/replication/history.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Dispatcher } from '../../../src/engine/server/dispatch/dispatcher.js';
-import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
+import { at, replicationScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
@@ -43,6 +44,26 @@ testMutations([
       ]),
     timings: 3,
     rules: ['stream-prefix', 'liveness', 'wait-promise'],
+  },
+  {
+    name: 'a promoted replica keeps its history, but not its keys',
+    apply: () =>
+      patch(
+        Replication,
+        'promote',
+        (original) =>
+          function (this: Replication) {
+            this['server'].keyspace.databases[0].flush();
+            original.call(this);
+          },
+      ),
+    // The former master returns empty, so no other dataset shows the loss.
+    plan: (seed) =>
+      sentinelScenario(seed, [at(1000, 4000, { kind: 'replacement', target: 'server-1' })], {
+        replicas: 1,
+        upstreams: ['server-1'],
+      }),
+    rules: ['acknowledged-writes'],
   },
   {
     name: 'WAIT counts replicas that have acknowledged nothing',

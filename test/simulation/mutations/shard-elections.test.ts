@@ -5,13 +5,17 @@ import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scena
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-slots.js';
 import { ShardRole } from '../../../src/cluster/shard-elections/shard-role.js';
+import { Candidacy } from '../../../src/failover/durable/candidacy.js';
+import type { VoterState } from '../../../src/failover/durable/voter-state.js';
+import { Poller } from '../../../src/failover/durable/poll.js';
+import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { MemberSearch } from '../../../src/failover/durable/member-search.js';
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
 import { SlotOwnership } from '../../../src/cluster/ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';
 import { testMutations, type Mutation } from './mutation.js';
-import { patch } from './patch.js';
+import { all, patch, type Patch } from './patch.js';
 
 const NOTHING = (): void => undefined;
 
@@ -49,6 +53,48 @@ const sourceDiesInDoubt = planOf([
   at(2400, 0, { kind: 'manual-failover', target: 'r1-2', how: '' }),
 ]);
 
+function skipPromises(): Patch[] {
+  return patch(
+    Poller,
+    'begin',
+    (original) =>
+      function (this: Poller, step, addresses, _term, writes) {
+        return original.call(this, step, addresses, NO_TERM, writes);
+      },
+  );
+}
+
+/** The second vote is in the name of the other replica. */
+function voteTwice(): Patch[] {
+  let candidate: VoterState | null = null;
+  return all(
+    patch(
+      Candidacy,
+      'advance',
+      (original) =>
+        function (this: Candidacy, step) {
+          candidate = this['member'];
+          const outcome = original.call(this, step);
+          candidate = null;
+          return outcome;
+        },
+    ),
+    patch(
+      Poller,
+      'begin',
+      (original) =>
+        function (this: Poller, step, ...rest) {
+          const poll = original.call(this, step, ...rest);
+          if (candidate === null) return poll;
+          const own = candidate.describe(step.facts);
+          const other = own.record!.members.find(({ id }) => id !== own.id && id !== own.record!.master)!;
+          poll.answers.push({ address: other, answer: { ...own, id: other.id, isMaster: false } });
+          return poll;
+        },
+    ),
+  );
+}
+
 testMutations([
   {
     name: 'a shard needs the votes of other masters',
@@ -60,6 +106,27 @@ testMutations([
         { shape: 'cluster' },
       ),
     rules: ['majority-serves'],
+  },
+  {
+    name: 'a candidate counts answers without a promise as votes',
+    apply: skipPromises,
+    plan: planOf([at(500, 1500, { kind: 'kill', target: 'm1' })]),
+    rules: ['shard-leaders'],
+  },
+  {
+    name: 'a candidate of --shards counts answers without a promise as votes',
+    apply: skipPromises,
+    plan: shardedPlanOf(2, [at(300, 1000, { kind: 'kill', target: 'node-1' })]),
+    rules: ['shard-leaders'],
+  },
+  {
+    name: 'a candidate counts its own vote twice',
+    apply: voteTwice,
+    plan: planOf([
+      at(500, 2500, { kind: 'partition', left: ['r1-1'], right: ['m1', 'r1-2'] }),
+      at(1200, 0, { kind: 'manual-failover', target: 'r1-1', how: 'FORCE' }),
+    ]),
+    rules: ['shard-leaders'],
   },
   {
     name: 'a master does not record that it has given a slot away',
