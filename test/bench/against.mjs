@@ -1,5 +1,5 @@
 /**
- * Compares the CPU time of a few real loads with that of another commit, and names the regressions.
+ * Compares the CPU time of a few real loads with that of another commit, and names the regressions. It exits with 1 after one.
  * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
  *
  *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--slowdown PERCENT]
@@ -13,7 +13,7 @@ import { pidsFrom } from '../support/served-members.mjs';
 import { buildCheckout, buildCommit, findCommit, UsageError } from '../support/builds.mjs';
 import { LOADS } from './against/loads.mjs';
 import { measure, ratiosOf } from './against/rounds.mjs';
-import { compare, LEAST_ROUNDS } from './against/verdict.mjs';
+import { compare, exitStatusOf, LEAST_ROUNDS } from './against/verdict.mjs';
 import { endedChildrenCpuNs, median, printTable, readOptions } from './support/harness.mjs';
 
 async function readArguments() {
@@ -56,6 +56,7 @@ function makeFolder() {
   return folder;
 }
 
+/** Returns the verdicts. */
 function report(commit, results) {
   const rows = results.map(({ load, rounds, failure }) => {
     const row = { load: load.name, 'for each': load.unit };
@@ -85,6 +86,7 @@ function report(commit, results) {
   console.log(`Slower than at ${commit}: ${slower.join(', ') || found}.`);
   if (unclear.length > 0)
     console.log(`To decide the rest, give a higher --max-rounds to --loads ${unclear.join()}`);
+  return rows.map(({ verdict }) => verdict);
 }
 
 async function main() {
@@ -94,11 +96,11 @@ async function main() {
   const builds = await Promise.all([buildCommit(commit, join(folder, 'commit')), buildCheckout()]);
   builds[1].workFactor = 1 + slowdown / 100;
   const results = await measure(builds, loads, rounds, maxRounds);
-  report(commit, results);
+  const verdicts = report(commit, results);
   const { user, system } = process.cpuUsage();
   const cpuSeconds = (user + system) / 1e6 + endedChildrenCpuNs() / 1e9;
   console.log(`This took ${Math.round(process.uptime())} s, and ${Math.round(cpuSeconds)} s of CPU time.`);
-  return results.some(({ failure }) => failure?.build === builds[1]) ? 1 : 0;
+  return results.some(({ failure }) => failure?.build === builds[1]) ? 1 : exitStatusOf(verdicts);
 }
 
 // The clients of a failed load may try to connect for ever, so the process does not end by itself.

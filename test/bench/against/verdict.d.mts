@@ -5,3 +5,5 @@ export function compare(ratios: readonly number[]): {
   spread: [number, number];
   verdict: 'same' | 'slower' | 'faster' | 'unclear';
 };
+
+export function exitStatusOf(verdicts: readonly string[]): 0 | 1 | 2;

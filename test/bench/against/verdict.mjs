@@ -23,6 +23,12 @@ export function compare(ratios) {
   return { ratio, spread, verdict: isClear ? (ratio < 1 ? 'slower' : 'faster') : 'unclear' };
 }
 
+/** A regression fails the comparison. So does one that has decided nothing, because a release relies on the status. */
+export function exitStatusOf(verdicts) {
+  const isDecided = verdicts.some((verdict) => verdict === 'same' || verdict === 'faster');
+  return verdicts.includes('slower') ? 1 : isDecided ? 0 : 2;
+}
+
 /** The rounds at each end that the sign test leaves out of the confidence interval of the median. */
 function outliersAmong(roundCount) {
   let [count, chance, total] = [0, 0.5 ** roundCount, 0.5 ** roundCount];

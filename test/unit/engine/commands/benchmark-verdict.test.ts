@@ -1,6 +1,6 @@
 /** `npm run bench:against` names a load only if its rounds show more than noise. */
 import { expect, test } from 'vitest';
-import { compare } from '../../../bench/against/verdict.mjs';
+import { compare, exitStatusOf } from '../../../bench/against/verdict.mjs';
 
 test.each([
   ['slower', 'all rounds agree', [0.8, 0.78, 0.9, 0.82, 0.7, 0.97]],
@@ -14,4 +14,12 @@ test.each([
   ['unclear', 'there are fewer than six rounds', [0.5, 0.5, 0.5, 0.5, 0.5]],
 ])('the verdict of the benchmark is "%s" if %s', (verdict, _, ratios) => {
   expect(compare(ratios).verdict).toBe(verdict);
+});
+
+test.each([
+  [0, ['same', 'faster', 'unclear']],
+  [1, ['faster', 'slower']],
+  [2, ['unclear', '6b698dff cannot run it']],
+])('the benchmark exits with %i after the verdicts %j', (status, verdicts) => {
+  expect(exitStatusOf(verdicts)).toBe(status);
 });
