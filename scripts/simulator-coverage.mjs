@@ -26,6 +26,7 @@ const BATCHES = [
   'sentinel --durable promised --operator random,proxy',
   'cluster --durable promised --operator random,proxy',
   'serve --operator random,proxy',
+  'shards',
   'replication --durable promised',
   'replication',
   'sentinel',

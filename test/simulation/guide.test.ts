@@ -1,26 +1,37 @@
-/** Runs every command in docs/internals/simulator.md, with a single quick seed instead of many. */
+/** Runs every command in docs/internals/simulator.md. Only the length of a batch is reduced, to one run of each kind. */
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
-import { createNodePlatform } from '../../src/base/platform/node/index.js';
-import { runSimulator } from '../simulator/program.js';
-import { shellBlocks } from '../support/documentation.js';
-import { ScriptedTerminal } from '../support/scripted-terminal.js';
+import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-guide-'));
 const LINES = shellBlocks('docs/internals/simulator.md').flatMap((block) => block.trim().split('\n'));
+const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards'];
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test('the page shows commands', () => expect(LINES.length).toBeGreaterThan(4));
+test('the page shows commands, and names the kinds of a batch', () => {
+  expect(LINES.length).toBeGreaterThan(4);
+  expect(LINES[0]).toContain(KINDS.join(', '));
+});
 
-test.each(LINES)('%s', (line) => {
-  const flags = /^npm run simulate -- ([^#]*)/.exec(line)![1]!.trim();
-  const shorter = flags
-    .replace(/--(?:seeds|minutes) \d+(?: --kind \S+)?(?: --from \d+)?/, '--seeds 1 --kind sentinel --from 25')
-    .replace('progress.json', join(directory, 'progress.json'));
-  const terminal = new ScriptedTerminal(false);
-  expect(runSimulator(createNodePlatform(), terminal, shorter.split(' '))).toBe(0);
-  expect(terminal.output).not.toBe('');
+test.each(LINES)('%s', async (line) => {
+  const flags = /^npm run simulate -- ([^#]*)/
+    .exec(line)![1]
+    .trim()
+    .replace(/--seeds \d+/, '--seeds 1')
+    .replace(/--minutes \d+/, '--minutes 0.00001');
+  const { scripts } = JSON.parse(textOf('package.json')) as { scripts: { simulate: string } };
+  const args = [join(ROOT, scripts.simulate.replace('node ', '')), ...flags.split(' ')];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: directory, maxBuffer: 1e9 });
+  if (flags.includes('--seed ')) {
+    expect(stdout).toMatch(flags.includes('--mermaid') ? /^sequenceDiagram/ : /^Trace \w+/m);
+    expect(/^ +[\d.]+ s {2}\S+ +\| /m.test(stdout)).toBe(flags.includes('--trace'));
+  } else {
+    const kinds = /--kind (\S+)/.exec(flags)?.slice(1) ?? KINDS;
+    expect(stdout.match(/^\w+(?=: 1 runs, 0 failed)/gm)).toEqual(kinds);
+  }
 });

@@ -33,6 +33,8 @@ interface Flags {
   readonly shrink: boolean;
 }
 
+const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards'];
+
 const DEFAULT_SEEDS = 100;
 
 const DEFAULT_FAMILIES: readonly string[] = ['random'];
@@ -47,9 +49,7 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .option('--seeds <count>', `runs of each kind (default: ${DEFAULT_SEEDS})`, readCount)
     .option('--minutes <minutes>', 'run each kind for this time', readMinutes)
     .option('--from <seed>', 'the first seed', readCount, 1)
-    .addOption(
-      new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve', 'shards']),
-    )
+    .addOption(new Option('--kind <kind>', 'only runs of this kind').choices(ALL_KINDS))
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
     .option('--seed <seed>', 'one run with a full report (needs --kind)')
     .addOption(
@@ -132,7 +132,7 @@ function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): string {
 
 /** The groups of `vedette serve` are always durable, and their plans have no variants. */
 function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>): readonly Kind[] {
-  return durable === 'promised' && fastMoves !== true ? [...RUN_KINDS, 'serve'] : RUN_KINDS;
+  return durable === 'promised' && fastMoves !== true ? ALL_KINDS : RUN_KINDS;
 }
 
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
