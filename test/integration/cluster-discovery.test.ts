@@ -10,6 +10,7 @@ import { runVedette } from '../../src/apps/vedette/program.js';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
+import { needs } from '../support/programs.js';
 
 const LIMIT_MS = 45_000;
 const START_LIMIT_MS = 90_000;
@@ -82,6 +83,7 @@ test(
 test(
   'the class and the command report that a hanging master is lost and replaced',
   async () => {
+    needs('posix');
     const [, seed] = topology.nodes.map(({ address }) => address);
     const discovery = new ClusterDiscovery(platform, {
       nodes: [seed!],

@@ -6,6 +6,7 @@ import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import type { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { needs } from '../support/programs.js';
 
 const platform = createNodePlatform();
 const ours = 'vedette';
@@ -57,7 +58,8 @@ test.each<[string, (master: Member) => unknown]>([
   ['ended with SIGTERM', (master) => process.kill(master.pid!, 'SIGTERM')],
 ])(
   'no acknowledged write is lost when the master is %s, and the sentinels name the new master',
-  async (_fault, inflict) => {
+  async (fault, inflict) => {
+    if (/frozen|SIGTERM/.test(fault)) needs('posix');
     topology = await startSentinelTopology(platform, {
       servers: [ours, ours, ours],
       sentinels: [ours, ours, ours],

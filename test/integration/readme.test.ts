@@ -1,10 +1,11 @@
 /** README.md: its first commands, its programs and its table of commands. */
 import { spawn } from 'node:child_process';
 import { afterAll, expect, test } from 'vitest';
+import { NpmStart } from '../../scripts/npm-start.mjs';
 import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.mjs';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
-import { exampleOf, GuideProject, ROOT, shellBlocks, textOf } from '../support/documentation.js';
+import { exampleOf, GuideProject, shellBlocks, textOf } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
@@ -34,22 +35,9 @@ test('the programs find the topology that `npm start` starts', { timeout: LIMIT_
   const [commands] = shellBlocks(PAGE) as [string];
   expect(commands).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /);
   const port = await freeFirstPort(3, 20_000);
-  const started = spawn('npm', ['start', '--', '--port', String(port)], {
-    cwd: ROOT,
-    env: project.environment(),
-    detached: true,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const ended = new Promise((resolve) => started.on('close', resolve));
+  const started = new NpmStart(['--port', String(port)], project.environment());
   try {
-    await new Promise<void>((resolve, reject) => {
-      let output = '';
-      started.stdout.on('data', (chunk) => {
-        output += String(chunk);
-        if (output.includes('new Redis(')) resolve();
-      });
-      started.on('close', () => reject(new Error(output)));
-    });
+    await started.prints(/new Redis\(/);
     const here = (name: string): string => exampleOf(PAGE, name).replace('26379', String(port + 20_000));
     expect(await run('ioredis', here('ioredis'))).toBe('hello\n');
     // A sentinel has half a second to reply, so a busy machine may need several attempts.
@@ -62,8 +50,7 @@ test('the programs find the topology that `npm start` starts', { timeout: LIMIT_
       }
     });
   } finally {
-    process.kill(-started.pid!, 'SIGINT');
-    await ended;
+    await started.stop();
   }
 });
 

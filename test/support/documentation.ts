@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -92,9 +92,10 @@ export class GuideProject {
   constructor() {
     const modules = join(this.directory, 'node_modules');
     mkdirSync(modules);
-    symlinkSync(ROOT, join(modules, 'vedette'));
-    for (const name of readdirSync(join(ROOT, 'node_modules'))) {
-      symlinkSync(join(ROOT, 'node_modules', name), join(modules, name));
+    // On Windows a junction needs no privilege, but must lead to a directory.
+    symlinkSync(ROOT, join(modules, 'vedette'), 'junction');
+    for (const name of readdirSync(join(ROOT, 'node_modules')).filter((each) => !each.endsWith('.json'))) {
+      symlinkSync(join(ROOT, 'node_modules', name), join(modules, name), 'junction');
     }
     this.write('package.json', '{ "type": "module" }\n');
   }
@@ -108,11 +109,11 @@ export class GuideProject {
 
   /**
    * The environment without the variables that the test runner sets for its children. The package's executables come
-   * first on the path.
+   * first on the path, which Windows calls `Path`.
    */
   environment(further: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-    const { NODE_OPTIONS: _, VITEST: __, NODE_ENV: ___, PATH, ...inherited } = process.env;
-    return { ...inherited, PATH: `${join(ROOT, 'bin')}:${PATH}`, ...further };
+    const { NODE_OPTIONS: _, VITEST: __, NODE_ENV: ___, Path: ____, ...inherited } = process.env;
+    return { ...inherited, PATH: [join(ROOT, 'bin'), process.env.PATH].join(delimiter), ...further };
   }
 
   remove(): void {

@@ -123,6 +123,11 @@ const PROGRAMS = {
       return spawnSync(process.execPath, ['-e', program]).status === 0;
     },
   },
+  posix: {
+    name: "POSIX's signals, file modes, Unix sockets and shell",
+    howToGet: 'run the tests on Linux or macOS',
+    isInstalled: () => process.platform !== 'win32',
+  },
   actionlint: {
     name: 'actionlint',
     howToGet: 'npm run fetch-oracles (needs micromamba)',

@@ -109,7 +109,7 @@ describe('the source tree', () => {
   it('has no promises on the server side', () => {
     const violations: string[] = [];
     for (const file of files) {
-      if (WITH_PROMISES.test(relative(SOURCE, file))) continue;
+      if (WITH_PROMISES.test(relative(SOURCE, file).replaceAll(sep, '/'))) continue;
       if (layerOf('src', relative(SOURCE, file).split(sep)[0]) > layerOf('src', TOP_OF_SERVER)) continue;
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {

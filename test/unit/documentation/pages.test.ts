@@ -1,6 +1,6 @@
 /** Tests run everything that README.md and docs/ show, and the links of the pages lead to files and headings that exist. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'node:path/posix';
 import { describe, expect, test } from 'vitest';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
 import { codeBlocks, headingAt, ROOT, textOf } from '../../support/documentation.js';

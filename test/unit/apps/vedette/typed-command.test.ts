@@ -2,9 +2,12 @@
 import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { typedCommand } from '../../../../src/apps/vedette/typed-command.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
+import { needs } from '../../../support/programs.js';
+
+needs('posix');
 
 const { disk } = createNodePlatform();
 const directory = mkdtempSync(join(tmpdir(), 'vedette-path-'));
@@ -12,8 +15,8 @@ writeFileSync(join(directory, 'vedette-cli'), '');
 chmodSync(join(directory, 'vedette-cli'), 0o755);
 // Unlike a folder without permissions, a loop of links stops root too.
 const unreadable = join(directory, 'loop');
-symlinkSync(unreadable, unreadable);
 
+beforeAll(() => symlinkSync(unreadable, unreadable));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 test.each([

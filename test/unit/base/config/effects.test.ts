@@ -19,7 +19,7 @@ function sourceOutsideConfig(): string {
   return readdirSync(SOURCE, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
     .map((entry) => join(entry.parentPath, entry.name))
-    .filter((path) => !/^base\/config\/(?!conflicts)/.test(relative(SOURCE, path)))
+    .filter((path) => !/^base[/\\]config[/\\](?!conflicts)/.test(relative(SOURCE, path)))
     .map((path) => readFileSync(path, 'utf8'))
     .join('\n');
 }

@@ -11,10 +11,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import type { FileHandle, OpenMode } from '../../../../src/base/platform/platform.js';
+import { needs } from '../../../support/programs.js';
 
 const { disk } = createNodePlatform();
 
@@ -207,6 +208,7 @@ describe('files by path', () => {
   });
 
   test('existing files have a status, and missing ones have none', () => {
+    needs('posix');
     const path = join(directory, 'script.sh');
     expect(disk.statusSync(path)).toBeNull();
     writeFileSync(path, '#!/bin/sh\n');
@@ -232,7 +234,7 @@ describe('files by path', () => {
     disk.removeTreeSync(join(directory, 'a'));
     expect(disk.listDirectorySync(directory)).toEqual([]);
     expect(disk.absolutePath('x')).toBe(join(process.cwd(), 'x'));
-    expect(disk.absolutePath('/x/../y')).toBe('/y');
+    expect(disk.absolutePath('/x/../y')).toBe(resolve('/y'));
   });
 });
 

@@ -78,6 +78,7 @@ async function connectedPair(
 const ANY_PORT: Address = { host: '127.0.0.1', port: 0 };
 
 describe.each(['TCP', 'Unix', 'TLS'] as const)('a %s connection', (kind) => {
+  if (kind === 'Unix') needs('posix');
   const address = (): Address => (kind === 'Unix' ? { path: join(directory, 'server.sock') } : ANY_PORT);
 
   beforeEach(() => {
@@ -230,6 +231,7 @@ describe.each(['TCP', 'Unix', 'TLS'] as const)('a %s connection', (kind) => {
 
 describe('a TCP connection', () => {
   test('a connection has the addresses of both ends', async () => {
+    needs('posix');
     const { client, server } = await connectedPair(ANY_PORT);
     expect(client.connection.isLocalSocket).toBe(false);
     expect(client.connection.remoteAddress).toBe('127.0.0.1');
@@ -363,6 +365,7 @@ describe('listening', () => {
   });
 
   test('a Unix socket has the requested mode, and its file is removed when listening stops', async () => {
+    needs('posix');
     const path = join(directory, 'mode.sock');
     await listen({ path }, { mode: 0o700 });
     expect(statSync(path).mode & 0o777).toBe(0o700);
@@ -371,6 +374,7 @@ describe('listening', () => {
   });
 
   test('the socket file of a dead server is replaced', async () => {
+    needs('posix');
     const path = join(directory, 'stale.sock');
     const first = createServer();
     await new Promise<void>((resolve) => first.listen(path, resolve));
@@ -386,6 +390,7 @@ describe('listening', () => {
   });
 
   test('any other file is replaced, as in Redis, and a directory is not', async () => {
+    needs('posix');
     const path = join(directory, 'ordinary');
     writeFileSync(path, 'data');
     await listen({ path });
@@ -395,6 +400,7 @@ describe('listening', () => {
   });
 
   test('a socket path that the system would truncate is refused for listening and connecting', async () => {
+    needs('posix');
     const path = join(directory, 'x'.repeat(120));
     const problem = /^unix socket path too long \([0-9]+\), must be under 10[48]$/;
     await expect(listen({ path })).rejects.toThrow(problem);

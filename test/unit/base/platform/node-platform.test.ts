@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import type { ChildExit, ChildOptions } from '../../../../src/base/platform/platform.js';
 import { until } from './recording-handler.js';
+import { needs } from '../../../support/programs.js';
 
 const platform = createNodePlatform();
 
@@ -135,7 +136,12 @@ describe('processes', () => {
 
   test('a process can be killed', async () => {
     let exit: ChildExit | null = null;
-    const child = platform.processes.spawn('/bin/sleep', ['60'], {}, (_error, how) => (exit = how));
+    const child = platform.processes.spawn(
+      process.execPath,
+      ['-e', 'setTimeout(Date, 6e4)'],
+      {},
+      (_error, how) => (exit = how),
+    );
     expect(child?.pid).toBeGreaterThan(0);
     child?.kill('SIGKILL');
     await until(() => exit !== null);
@@ -143,6 +149,7 @@ describe('processes', () => {
   });
 
   test('signals are received until the listener unsubscribes', async () => {
+    needs('posix');
     let heard = 0;
     const before = process.listenerCount('SIGUSR2');
     const unsubscribe = platform.processes.onSignal('SIGUSR2', () => heard++);

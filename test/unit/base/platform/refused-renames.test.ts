@@ -71,12 +71,13 @@ describe.each(['callback', 'blocking'] as const)('the %s form, onto a file that 
   const replace = forms[form];
 
   it('the text is replaced in place, and no other file is left', async () => {
+    const { mode } = statSync(path);
     for (const text of ['a longer text\n', 'short\n', '']) {
       expect(await replace(text)).toBeNull();
       expect(readFileSync(path, 'latin1')).toBe(text);
     }
     expect(readdirSync(directory)).toEqual(['sentinel.conf']);
-    expect(statSync(path).mode & 0o777).toBe(0o640);
+    expect(statSync(path).mode).toBe(mode);
   });
 
   it('the file has the old or the new text when a sync fails, and can be replaced again', async () => {

@@ -1,10 +1,10 @@
 /** POSIX paths, independent of the real machine's path format. */
 
-/** The absolute, normalised form of a path, relative to a directory. */
+/** The absolute, normalised form of a path, relative to a directory. On Windows `node:path` joins names with backslashes. */
 export function resolvePath(directory: string, path: string): string {
   const parts: string[] = [];
-  const whole = path.startsWith('/') ? path : `${directory}/${path}`;
-  for (const part of whole.split('/')) {
+  const whole = /^[/\\]/.test(path) ? path : `${directory}/${path}`;
+  for (const part of whole.split(/[/\\]/)) {
     if (part === '..') parts.pop();
     else if (part !== '' && part !== '.') parts.push(part);
   }

@@ -1,5 +1,5 @@
 /** Saving a master's snapshot to a file: both formats of the transfer, and all failures. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -23,7 +23,13 @@ beforeEach(() => {
   frames = [];
 });
 
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
+afterEach(async () => {
+  // A failed download removes its temporary file in the background.
+  await expect
+    .poll(() => readdirSync(directory).filter((name) => join(directory, name) !== path), { timeout: 20_000 })
+    .toEqual([]);
+  rmSync(directory, { recursive: true });
+});
 
 /** Starts a download. The connection follows after the file is created. */
 async function begin(credentials: Credentials = {}): Promise<[Promise<number>, ScriptedConnection]> {

@@ -13,6 +13,10 @@ import { parseResults, resultsFileOf } from '../../../../../src/apps/vedette/com
 import { headingsOf } from '../../../../../src/apps/vedette/compare/table.js';
 import type { EngineName } from '../../../../../src/apps/vedette/option-values.js';
 import { exampleResults, resultsOf } from '../../../../support/comparison.js';
+import { needs } from '../../../../support/programs.js';
+
+// The stand-ins for stock servers are shell scripts.
+needs('posix');
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-engines-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
