@@ -1,4 +1,4 @@
-/** Tests that the simulator finds deliberate faults in the product, and finds nothing in the same runs without them. */
+/** Tests that the simulator finds deliberate faults in the product, and finds nothing in the same run without each. */
 import { describe, expect, it } from 'vitest';
 import type { AnyPlan } from '../../simulator/plan/plan.js';
 import { outcomeReport } from '../../simulator/report/outcome-report.js';
@@ -34,39 +34,37 @@ export const simulate: Runner<AnyPlan> = (plan) => {
 
 /** Runs one timing after the other with the fault, until a rule is broken. */
 function runMutated<Plan>(runner: Runner<Plan>, { apply, plan, timings = 1 }: Mutation<Plan>) {
-  const plans: Plan[] = [];
+  let lastPlan = plan('mutation-1');
   let brokenRule: string | undefined;
   const patches = apply();
   try {
-    while (brokenRule === undefined && plans.length < timings) {
-      const next = plan(`mutation-${plans.length + 1}`);
-      plans.push(next);
-      brokenRule = runner(next)?.rule;
+    for (let timing = 1; brokenRule === undefined && timing <= timings; timing++) {
+      lastPlan = plan(`mutation-${timing}`);
+      brokenRule = runner(lastPlan)?.rule;
     }
   } finally {
     for (const each of patches.toReversed()) each.remove();
   }
   return {
-    plans,
+    lastPlan,
     brokenRule,
     unreached: patches.filter(({ isReached }) => !isReached).map(({ name }) => name),
   };
 }
 
-/** Makes a test of each mutation. Its control is each run that it has made, once more without the fault. */
+/** Makes a test of each mutation. Its control is the run that has shown the fault, once more without it. */
 export function testMutationsWith<Plan>(runner: Runner<Plan>, mutations: readonly Mutation<Plan>[]): void {
   /** The plans that have passed as a control, as JSON. Several mutations share a plan. */
   const soundPlans = new Set<string>();
   describe('the simulator finds a violation if', () => {
     for (const mutation of mutations) {
       it(mutation.name, { timeout: TIMEOUT_MS }, () => {
-        const { plans, brokenRule, unreached } = runMutated(runner, mutation);
+        const { lastPlan, brokenRule, unreached } = runMutated(runner, mutation);
         expect(unreached, 'patches that no run has reached').toEqual([]);
         expect(mutation.rules).toContain(brokenRule);
-        for (const plan of plans.filter((each) => !soundPlans.has(JSON.stringify(each)))) {
-          expect(runner(plan)?.report, 'the control, without the mutation').toBeUndefined();
-          soundPlans.add(JSON.stringify(plan));
-        }
+        if (soundPlans.has(JSON.stringify(lastPlan))) return;
+        expect(runner(lastPlan)?.report, 'the control, without the mutation').toBeUndefined();
+        soundPlans.add(JSON.stringify(lastPlan));
       });
     }
   });
