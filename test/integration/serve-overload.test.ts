@@ -1,22 +1,23 @@
-/** Real members of `vedette serve` under more load than they can take at once. */
+/** Real members of `vedette serve` with the default timeouts tell a busy master from a lost one. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { clientAt, masterOf } from '../support/counting-client.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 
 const MEMBERS = [1, 2, 3];
 const CLIENTS = 200;
-/** Takes 25 ms of CPU time on any machine, so that the burst lasts longer than a master may be silent. */
+/** Takes the given seconds of CPU time on any machine. */
 const SLOW_INCREMENT = `
-  local finish = os.clock() + 0.025
+  local finish = os.clock() + ARGV[1]
   while os.clock() < finish do end
   return redis.call('INCR', KEYS[1])`;
 
 // Other systems have only one loopback address.
 test.skipIf(process.platform !== 'linux')(
-  'a burst of new clients with slow commands and a write above the output limit cost no master and no replica',
+  'a burst of slow commands, a long script and a write above the output limit cost no master and no replica, but a frozen machine does',
   { timeout: 300_000 },
   async () => {
     const members = new ServedMembers(await freeMemberPort());
@@ -36,9 +37,29 @@ test.skipIf(process.platform !== 'linux')(
     const before = await history();
     expect(before).toHaveLength(3);
 
-    const counts = await Promise.all(clients.map((client) => client.eval(SLOW_INCREMENT, 1, 'count')));
+    // The burst and the script each last longer than a server may be silent.
+    const counts = await Promise.all(clients.map((client) => client.eval(SLOW_INCREMENT, 1, 'count', 0.025)));
     expect(new Set(counts)).toEqual(new Set(clients.map((_, index) => index + 1)));
+    expect(await clients[0].eval(SLOW_INCREMENT, 1, 'count', 4)).toBe(CLIENTS + 1);
     expect(await clients[0].set('large', Buffer.alloc(12 * 1024 * 1024))).toBe('OK');
     expect(await history()).toEqual(before);
+
+    const master = (await masterOf(members, 1)).number;
+    const [watcher, voter] = MEMBERS.filter((number) => number !== master);
+    const server = clientAt(members, watcher, { port: members.port + 10_000 });
+    await server.ping();
+    const signal = (number: number, name: string): void =>
+      members.pidsOf(number).forEach((pid) => process.kill(pid, name));
+    try {
+      // Without a majority no election ends the state that the test waits for.
+      for (const number of [voter, master]) signal(number, 'SIGSTOP');
+      await expect
+        .poll(() => server.info('replication'), { timeout: 60_000 })
+        .toContain('durable_master_machine_silent:1');
+      signal(voter, 'SIGCONT');
+      expect(await clientAt(members, watcher).incr('count')).toBe(CLIENTS + 2);
+    } finally {
+      for (const number of [voter, master]) signal(number, 'SIGCONT');
+    }
   },
 );

@@ -33,8 +33,6 @@ function unlessEnded(readList) {
 export class ServedMembers {
   directory = mkdtempSync(join(tmpdir(), 'vedette-serve-'));
   environment = { VEDETTE_PASSWORD: 'secret' };
-  /** A machine that runs many tests can stall a whole member, which must not change the master. Benchmarks keep the defaults. */
-  times = process.env.VITEST === undefined ? {} : { VEDETTE_DOWN_AFTER: '3000' };
   /** By the member's number: its process and its log. */
   members = new Map();
 
@@ -75,7 +73,7 @@ export class ServedMembers {
     ];
     const [program, ...words] = [...this.launcherOf(number), process.execPath, this.program, ...args];
     const child = spawn(program, words, {
-      env: { ...process.env, ...this.times, ...this.environment },
+      env: { ...process.env, ...this.environment },
     });
     const member = { child, log: '', exit: once(child, 'close').then(([code, signal]) => code ?? signal) };
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (member.log += chunk));
