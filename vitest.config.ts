@@ -75,7 +75,7 @@ const common = {
 
 export default defineConfig(({ mode }) => ({
   test: {
-    globalSetup: ['test/support/fresh-build.ts'],
+    globalSetup: ['scripts/fresh-build.mjs'],
     // Tests with real processes wait for about half of their time, so three files at once fill two cores.
     maxWorkers: 3,
     sequence: { sequencer: LongestFirst },

@@ -1,54 +1,63 @@
 /**
- * `npm run test:change` and `npm run test:release`: runs suites one after the other, also after a failure, and ends with the
- * sums of their numbers. Each part that passes whole is recorded (passed-parts.mjs).
+ * `npm run test:change`, `npm run test:release` and `npm run release:check`.
+ *
+ * Tests with real processes mostly wait, and must not be starved. Tests in virtual time need only CPU time, and do not care when
+ * they get it. So both run at once, the latter at a lower priority.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { Argument, program } from 'commander';
-import {
-  changedParts,
-  CheckoutError,
-  checkoutDigest,
-  digestOf,
-  pendingSuites,
-  RECORD,
-  recordReleaseRun,
-  recordRun,
-} from './passed-parts.mjs';
-import { PARTS, ROOT, SUITES } from './suites.mjs';
+import { buildIfStale } from './fresh-build.mjs';
+import { runLanes } from './lanes.mjs';
+import { GATE, GATE_ORACLE, isVirtual, PARTS, ROOT, suiteOf, SUITES, TEST_FILES } from './suites.mjs';
+import { CheckoutError, passedFiles, resultsPathOf } from './test-results.mjs';
 
 const VITEST = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
-const NUMBERS = /^(\d+) passed, (\d+) failed, (\d+) skipped$/gm;
+const VIRTUAL_WORKERS = 2;
 
 program
   .command('change')
-  .description('Runs the tests that guard each change, and the parts whose own files have changed.')
-  .action(() => runAll(['change', ...changedParts()]));
+  .description(
+    'Runs the gate: types, lint, format, `npm test`, the suite `change`, and the part `oracles` with one oracle.',
+  )
+  .action(() => {
+    const [real, virtual] = stepsFor(filesOf(['change', 'oracles']));
+    const check = { name: 'check', command: npm('run', 'check'), isBackground: true };
+    const short = { name: 'npm test', command: npm('test'), hasTests: true };
+    const lanes = [
+      [short, ...real],
+      [check, ...virtual],
+    ];
+    return run(lanes, { VEDETTE_ORACLE: GATE_ORACLE });
+  });
 program
   .command('release')
-  .description('Runs all suites, or those that are named.')
+  .description('Runs the parts that the gate leaves out, or the named suites.')
   .addArgument(new Argument('[suites...]').choices(SUITES))
-  .option('--changed', 'only the parts whose own files have changed since they last passed')
-  .option('--pending', 'only the suites that have not passed on exactly this source')
-  .option('--list', 'print the suites instead of running them')
-  .action((named, { changed, pending, list }) => {
-    const filters = [changed ? changedParts() : SUITES, pending ? pendingSuites() : SUITES];
-    const suites = (named.length > 0 ? named : SUITES).filter((suite) =>
-      filters.every((each) => each.includes(suite)),
-    );
-    return list ? suites.forEach((suite) => console.log(suite)) : runAll(suites, { isForRelease: true });
+  .option(
+    '--pending',
+    'only the files that have not passed on exactly this source, those of the gate included',
+  )
+  .option('--list', 'print the files instead of running them')
+  .action((named, { pending, list }) => {
+    const suites = named.length > 0 ? named : [...(pending ? GATE : []), ...Object.keys(PARTS)];
+    const files = pending ? pendingAmong(filesOf(suites)) : filesOf(suites);
+    return list ? files.forEach((file) => console.log(file)) : run(stepsFor(files));
   });
 program
   .command('verify')
-  .description('Fails unless all suites have passed on exactly this source.')
+  .description('Fails unless all test files have passed on exactly this source.')
   .action(() => {
-    const pending = pendingSuites();
+    const pending = pendingAmong(TEST_FILES);
+    const suites = SUITES.filter((suite) => pending.some((file) => suiteOf(file) === suite));
     if (pending.length > 0)
       program.error(
-        `These suites have not passed on this source: ${pending.join(', ')}.\nRun: npm run test:release -- --pending`,
+        `${pending.length} test files have not passed on this source, in: ${suites.join(', ')}.\nRun: npm run test:release -- --pending`,
       );
   });
+
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
 try {
   await program.parseAsync();
 } catch (error) {
@@ -56,44 +65,42 @@ try {
   program.error(error.message);
 }
 
-async function runAll(suites, { isForRelease = false } = {}) {
-  const sums = { passed: 0, failed: 0, skipped: 0 };
-  const lines = [];
-  console.log(`Suites: ${suites.join(', ') || 'none'}`);
-  for (const suite of suites) {
-    const digest = suite in PARTS ? digestOf(suite) : null;
-    const checkout = isForRelease ? checkoutDigest() : null;
-    const beganMs = performance.now();
-    const counts = await runSuite(suite);
-    for (const name of Object.keys(sums)) sums[name] += counts[name];
-    // A test that was skipped for want of a program has shown nothing.
-    if (digest !== null && (counts.failed > 0 || counts.skipped === 0))
-      recordRun(suite, counts.failed > 0 ? null : digest);
-    if (checkout !== null) recordReleaseRun(suite, checkout, counts.failed + counts.skipped === 0);
-    const seconds = ((performance.now() - beganMs) / 1000).toFixed(0);
-    lines.push(`${seconds.padStart(6)} s  ${suite}: ${numbersLine(counts)}`);
-  }
-  if (sums.failed === 0 && suites.some((suite) => suite in PARTS))
-    lines.push(`Commit ${RECORD}, so that .ci/run does not repeat the parts that have passed whole.`);
-  console.log([...lines, numbersLine(sums)].join('\n'));
-  process.exitCode = sums.failed === 0 ? 0 : 1;
+function filesOf(suites) {
+  return TEST_FILES.filter((file) => suites.includes(suiteOf(file)));
 }
 
-async function runSuite(suite) {
-  const options = { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] };
-  const child = spawn(process.execPath, [VITEST, 'run', '--mode', suite], options);
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (text) => {
-    output += text;
-    process.stdout.write(text);
-  });
-  const [status] = await once(child, 'close');
-  const [passed = 0, failed = 0, skipped = 0] =
-    [...output.matchAll(NUMBERS)].at(-1)?.slice(1).map(Number) ?? [];
-  // A run can fail without a failed test, for example in the build.
-  return { passed, failed: status === 0 && passed + skipped > 0 ? failed : Math.max(failed, 1), skipped };
+function pendingAmong(files) {
+  const passed = passedFiles(resultsPathOf(ROOT));
+  return files.filter((file) => !passed.has(file));
 }
 
-function numbersLine({ passed, failed, skipped }) {
-  return `${passed} passed, ${failed} failed, ${skipped} skipped`;
+/** The lanes for real and for virtual time. Each is one run of Vitest, so no suite leaves a core idle at its end. */
+function stepsFor(files) {
+  // Without a file Vitest would run all.
+  const laneOf = (step, own, ...flags) =>
+    own.length === 0
+      ? []
+      : [{ ...step, hasTests: true, command: [process.execPath, VITEST, 'run', ...flags, ...own] }];
+  const real = files.filter((file) => !isVirtual(file));
+  return [
+    laneOf({ name: 'real' }, real),
+    laneOf(
+      { name: 'virtual', isBackground: true },
+      files.filter(isVirtual),
+      `--maxWorkers=${VIRTUAL_WORKERS}`,
+    ),
+  ];
+}
+
+/** On Windows `npm` is a script for the shell, so this uses the one that has started this process. */
+function npm(...args) {
+  const path = process.env.npm_execpath;
+  return path === undefined ? ['npm', ...args] : [process.execPath, path, ...args];
+}
+
+async function run(lanes, variables = {}) {
+  const env = { ...process.env, ...variables, VEDETTE_RESULTS: resultsPathOf(ROOT) };
+  // Otherwise each lane would begin its own build.
+  buildIfStale();
+  process.exitCode = (await runLanes(lanes, { cwd: ROOT, env })) ? 0 : 1;
 }

@@ -1,17 +1,17 @@
 /**
- * Says when each test file runs. `short` is `npm test`, `change` is the rest of `.ci/run`, and the parts run before a
- * release (CONTRIBUTING.md). A name is a path without `test/` and `.test.ts`. One that ends with a slash is a folder, and
+ * Says when each test file runs. The gate has the suites `short`, which is `npm test`, and `change`. The parts run at night and before a
+ * release (CONTRIBUTING.md). A name is a path without `test/` and `.test.ts`. One that ends with a slash is a directory, and
  * the longest name that fits a file decides.
  */
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
 /** Each text of `names` has several names. */
-const within = (folder, ...names) =>
-  names.flatMap((text) => text.split(' ').map((name) => `${folder}/${name}`));
+const within = (directory, ...names) =>
+  names.flatMap((text) => text.split(' ').map((name) => `${directory}/${name}`));
 
 /** Cheap units, and the main paths with real processes. */
 const SHORT = [
@@ -34,126 +34,54 @@ const CHANGE = [
   ),
   ...within('unit/client', 'discovery cluster-discovery'),
   ...within('unit/operations/monitoring', 'clocks evidence small-disks load'),
-  ...within('unit/engine/persistence', 'damaged-input aof/log-position'),
-  ...within('unit/engine/scripting', 'sizes'),
-  ...within('unit/member', 'members'),
+  ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group'),
+  ...within(
+    'unit/engine/persistence',
+    'damaged-input aof/log-position rdb/round-trip snapshot/snapshot-walk',
+  ),
+  ...within(
+    'unit',
+    'member/ engine/scripting/sizes engine/commands/growth/growth base/config/start-and-run-time',
+  ),
   ...within('unit/engine/server', 'active-expiry compaction peer-text'),
 ];
 
-/** The code that decides a reply, an acknowledgement or a vote, or that talks to another release. */
-const DISTRIBUTED = within(
-  'src',
-  'proxy/ client/ cluster/ sentinel/ failover/ replication/ instance/ member/',
-  'base/multiplexing/ engine/server/ engine/persistence/ engine/key-transfer/',
-);
-const SIMULATOR = ['test/simulator/', ...within('src', 'base/platform/virtual/ base/platform/knobs.ts')];
+export const GATE = ['short', 'change'];
 
-/**
- * `guards` has the beginnings of the paths that a part tests in depth. They are among its own files (passed-parts.mjs).
- */
 export const PARTS = {
-  mutations: {
-    tests: ['simulation/mutations/'],
-    guards: [...DISTRIBUTED, ...SIMULATOR],
-  },
-  simulations: {
-    tests: within('simulation', 'seeds durable operator backups serve batch guide'),
-    guards: [...DISTRIBUTED, ...SIMULATOR, 'scripts/simulate.mjs'],
-  },
-  members: {
-    tests: ['unit/member/', ...within('simulation', 'needless-failovers')],
-    guards: ['src/member/', 'src/instance/administration/'],
-  },
-  procedures: {
-    tests: within('integration', 'serve-procedures serve-containers serve-slips majority sharding'),
-    guards: ['src/apps/vedette/serve/', 'src/apps/vedette/reshard/'],
-  },
-  upgrades: {
-    tests: ['upgrade/'],
-    guards: [...DISTRIBUTED, 'src/base/config/version.ts'],
-  },
-  verdicts: {
-    tests: [
-      ...within('simulation', 'verdict verdict/ verdict-seeds verdict-served'),
-      ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group'),
-    ],
-    guards: ['test/simulation/verdict/', ...within('src/operations/monitoring', 'model/ reading/')],
-  },
-  backups: {
-    tests: within('integration/backup', 'drill places providers restore whole'),
-    guards: ['src/operations/backup/', 'src/apps/vedette/backup/', 'src/base/platform/node/storage/'],
-  },
-  migrations: {
-    tests: [...within('integration/migration', 'steps sharding'), 'simulation/migration/'],
-    guards: within(
-      'src',
-      'operations/migration/ operations/backup/ instance/migration/ apps/vedette/migrate/',
-    ),
-  },
-  tools: {
-    tests: within(
-      'integration',
-      'compare up-directory up-end up-tls tls-topologies cluster-topology prometheus',
-      'cluster-cli-fix cluster-cli-moves',
-    ),
-    guards: [
-      ...within('src/apps', 'vedette/compare/ vedette/up/ topologies/ vedette-cli/cluster/'),
-      'src/operations/monitoring/web/metrics',
-      ...within('conf', 'alerts.yml grafana-dashboard.json'),
-    ],
-  },
-  inputs: {
-    tests: within(
-      'unit',
-      'engine/commands/growth/growth base/config/start-and-run-time',
-      'engine/persistence/rdb/round-trip engine/persistence/snapshot/snapshot-walk',
-    ),
-    guards: [
-      ...within(
-        'src',
-        'engine/commands/ data/value-types/ base/config/ data/rdb/',
-        'engine/persistence/rdb/ engine/persistence/snapshot',
-      ),
-    ],
-  },
-  guides: {
-    tests: within(
+  mutations: ['simulation/mutations/'],
+  seeds: within('simulation', 'seeds/pairs/ verdict-seeds'),
+  // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
+  oracles: [],
+  upgrades: ['upgrade/'],
+  procedures: within('integration', 'serve-procedures serve-containers serve-slips'),
+  backups: within('integration/backup', 'providers restore whole'),
+  migrations: within('integration/migration', 'steps sharding'),
+  tools: within(
+    'integration',
+    'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
+  ),
+  guides: [
+    'simulation/guide',
+    ...within(
       'integration',
       'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
       'production-guide sentinel-guide serve-guides service-guide tls-guide upgrade-guide',
       'guides guards cluster-procedures durability-procedures',
     ),
-    guards: ['conf/'],
-  },
-  wine: {
-    tests: ['integration/windows'],
-    guards: ['bin/'],
-  },
-  installs: {
-    tests: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
-    guards: [
-      ...['package', 'tsconfig.build.json', 'bin/', '.github/', 'test/integration/package/'],
-      ...['setup/', 'src/apps/embedding/worker-server.ts'],
-      ...within('scripts', 'build prepare node-releases try-start summary-reporter'),
-    ],
-  },
-  'package-managers': {
-    tests: ['integration/package-managers'],
-    guards: [],
-    // It fetches the newest release of each tool, so it can fail without any change here.
-    isOnlyForReleases: true,
-  },
+  ],
+  wine: ['integration/windows'],
+  installs: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
+  'package-managers': ['integration/package-managers'],
 };
 
-const SUITE_BY_NAME = [
-  ['short', SHORT],
-  ['change', CHANGE],
-  ...Object.entries(PARTS).map(([part, { tests }]) => [part, tests]),
-]
+export const GATE_ORACLE = 'redis8';
+
+const SUITE_BY_NAME = Object.entries({ short: SHORT, change: CHANGE, ...PARTS })
   .flatMap(([suite, names]) => names.map((name) => ({ name, suite })))
   .sort((a, b) => b.name.length - a.name.length);
 
-export const SUITES = ['short', 'change', ...Object.keys(PARTS)];
+export const SUITES = [...GATE, ...Object.keys(PARTS)];
 
 /** The paths of all test files, from the root. */
 export const TEST_FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
@@ -165,7 +93,18 @@ function fits(name, path) {
 }
 
 export function suiteOf(path) {
-  return SUITE_BY_NAME.find(({ name }) => fits(name, path))?.suite ?? 'change';
+  const suite = SUITE_BY_NAME.find(({ name }) => fits(name, path))?.suite ?? 'change';
+  const file = join(ROOT, path);
+  const isForEachOracle = () => existsSync(file) && /\b(CURRENT_)?ORACLES\b/.test(readFileSync(file, 'utf8'));
+  return suite === 'change' && isForEachOracle() ? 'oracles' : suite;
+}
+
+/** Whether a file runs in virtual time, or only computes. Then it does not matter when it gets the CPU. */
+export function isVirtual(path) {
+  const isReal =
+    suiteOf(path) === 'short' ||
+    ['unit/apps/embedding/', 'upgrade/processes'].some((name) => fits(name, path));
+  return !isReal && ['unit/', 'simulation/', 'upgrade/'].some((name) => fits(name, path));
 }
 
 /** The names that fit no file, for example after a file was renamed. */

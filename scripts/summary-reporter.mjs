@@ -1,17 +1,23 @@
 /**
  * Ends a run with its slowest files, with a line for each failed test, for each process or folder that it left (leftovers.mjs) and for each outside
  * program that was missing (test/support/programs.ts), and with the numbers of tests in one plain line. Each thing that was left
- * counts as a failed test. With VEDETTE_REQUIRE_PROGRAMS so does a test without its program.
+ * counts as a failed test. With VEDETTE_REQUIRE_PROGRAMS so does a test without its program. With VEDETTE_RESULTS it appends the
+ * result of each file to that path (test-results.mjs).
  */
 import { RunDirectory } from './leftovers.mjs';
+import { suiteOf } from './suites.mjs';
+import { recordResult } from './test-results.mjs';
 
 const SHOWN_FILES = 25;
 const SHOWN_CHARACTERS = 1500;
 
 export default class SummaryReporter {
   #directory = null;
+  #resultsPath = process.env.VEDETTE_RESULTS;
 
   onInit() {
+    // Some tests run Vitest themselves, under other conditions.
+    delete process.env.VEDETTE_RESULTS;
     // An interrupted run does not reach its end.
     process.once('exit', () => this.#directory?.remove());
   }
@@ -19,6 +25,27 @@ export default class SummaryReporter {
   onTestRunStart() {
     this.#directory = new RunDirectory();
     process.env.VEDETTE_RUN_DIRECTORY = this.#directory.path;
+  }
+
+  onTestModuleEnd(module) {
+    // A test that was skipped for want of a program has shown nothing, and one that was interrupted has no result.
+    const isComplete = [...module.children.allTests()].every(
+      (test) =>
+        missingProgramOf(test) === undefined &&
+        (test.result().state === 'passed' || test.options.mode === 'skip'),
+    );
+    const { collectDuration, duration } = module.diagnostic();
+    this.#record({
+      file: module.relativeModuleId,
+      hasPassed: module.ok() && isComplete,
+      cpuSeconds: module.meta().cpuSeconds,
+      wallSeconds: (collectDuration + duration) / 1000,
+    });
+  }
+
+  #record(result) {
+    const lacksOracles = process.env.VEDETTE_ORACLE !== undefined && suiteOf(result.file) === 'oracles';
+    if (this.#resultsPath !== undefined && !lacksOracles) recordResult(this.#resultsPath, result);
   }
 
   async onTestRunEnd(modules, unhandledErrors) {
@@ -29,6 +56,11 @@ export default class SummaryReporter {
     this.#directory = null;
     for (const line of leftovers) console.log(`FAIL ${line}`);
     for (const error of unhandledErrors) printFailure('outside of a test', [error]);
+    for (const { relativeModuleId: file, moduleId } of modules) {
+      const hasLeftovers = leftovers.some((line) => line.startsWith(`${file} `));
+      const hasErrors = unhandledErrors.some((error) => (error.VITEST_TEST_PATH ?? moduleId) === moduleId);
+      if (hasLeftovers || hasErrors) this.#record({ file, hasPassed: false });
+    }
     const areProgramsRequired = process.env.VEDETTE_REQUIRE_PROGRAMS !== undefined;
     const counts = { passed: 0, failed: unhandledErrors.length + leftovers.length, skipped: 0 };
     const missing = new Map();

@@ -7,7 +7,7 @@
  * Where those two differ, it follows Redis.
  */
 import { expect } from 'vitest';
-import { CURRENT_ORACLES, ORACLES, type Oracle } from '../support/oracles.js';
+import { ALL_CURRENT_ORACLES, ALL_ORACLES, type Oracle } from '../support/oracles.js';
 
 interface Difference {
   readonly oracles: readonly Oracle[];
@@ -53,13 +53,13 @@ const DATA_COMMANDS: readonly Difference[] = [
     changesState: true,
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason:
       'Their SET with a past time deletes the key at once. In Redis 7.2 it counts until it is found expired.',
     subjects: ['dbsize'],
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason:
       'Their LSET cuts an index to 32 bits, and so changes an element for an index that is out of range.',
     subjects: [/^lset \S* -?\d{10}/i],
@@ -148,9 +148,9 @@ const INFO_FIELDS: readonly Difference[] = [
       ...named('INFO', 'pubsub_clients watching_clients total_watched_keys evicted_scripts'),
     ],
   },
-  { oracles: ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
+  { oracles: ALL_ORACLES, reason: 'Only this server has it.', subjects: ['INFO vedette_version'] },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They have added sections and fields, mostly about their threads, buffers and modules.',
     subjects: [/^INFO has no /],
   },
@@ -188,13 +188,13 @@ const DECLARATIONS: readonly Difference[] = [
     subjects: [/^COMMAND (DOCS )?h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)( |$)/],
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason:
       'MIGRATE waits for its target while other clients are served, which a transaction or a script cannot do.',
     subjects: ['COMMAND migrate flags'],
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason:
       'This server executes commands while it loads even a small dataset, and then describes the cluster.',
     subjects: [
@@ -226,7 +226,7 @@ const DECLARATIONS: readonly Difference[] = [
     ),
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'This server documents the options of both Redis 8.8 and Valkey 9.1.',
     subjects: named(
       'COMMAND DOCS',
@@ -235,7 +235,7 @@ const DECLARATIONS: readonly Difference[] = [
     ),
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They have added entries to the history, or corrected the arguments.',
     subjects: named(
       'COMMAND DOCS',
@@ -243,7 +243,7 @@ const DECLARATIONS: readonly Difference[] = [
     ),
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason:
       'They declare WAIT and WAITAOF as blocking, and that SINTERSTORE overwrites its key. Redis 7.2 does not.',
     subjects: [/^COMMAND wait(aof)? (flags|categories)$/, 'COMMAND sinterstore key specifications'],
@@ -314,12 +314,12 @@ const OTHER_COMMANDS: readonly Difference[] = [
 
 const CLUSTER: readonly Difference[] = [
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'This server has its own protocol to move whole slots.',
     subjects: named('no command', 'cluster|migration'),
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason:
       'Each of the two has its own CLUSTER SYNCSLOTS. This server takes both, and only from its master.',
     subjects: [/^COMMAND (DOCS )?cluster\|syncslots/],
@@ -330,7 +330,7 @@ const CLUSTER: readonly Difference[] = [
     subjects: ['COMMAND DOCS cluster|setslot'],
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They have added counters, most of them for their own ways to move slots and to send messages.',
     subjects: [/^CLUSTER INFO cluster_(slot_migration_|(voting_)?nodes_p?fail|stats_.*bytes_)/],
   },
@@ -341,7 +341,7 @@ const CLUSTER: readonly Difference[] = [
     onlyIn: / when keys formed by the pattern may be in different slots/g,
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'The order of keys is that of a hash table.',
     subjects: ['in a cluster: CLUSTER GETKEYSINSLOT 12182 10'],
     onlyIn: /(?<=\{foo\})[12]/g,
@@ -370,7 +370,7 @@ const CLUSTER: readonly Difference[] = [
 
 const SENTINEL: readonly Difference[] = [
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'They are extensions of Vedette.',
     subjects: named(
       "a sentinel's command",
@@ -378,7 +378,7 @@ const SENTINEL: readonly Difference[] = [
     ),
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: "Vedette's sentinels do not have them, because a sentinel has no keys.",
     subjects: named("a sentinel's command", 'client|caching client|tracking client|no-touch'),
   },
@@ -394,7 +394,7 @@ const SENTINEL: readonly Difference[] = [
     onlyIn: /, with args beginning with: /g,
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They count the times of TILT.',
     subjects: ['INFO sentinel_total_tilt'],
   },
@@ -407,12 +407,12 @@ const SENTINEL: readonly Difference[] = [
 
 const DIRECTIVES: readonly Difference[] = [
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'This server has the directives of Redis 7.2, Redis 8.8 and Valkey 9.1, and some of its own.',
     subjects: [/^no directive /],
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'This server has the values of all of them, so its errors list more words.',
     subjects: [
       /^CONFIG SET (shutdown-on-sig\w+|loglevel|log-format|maxmemory-policy|repl-diskless-load|cluster-slot-stats-enabled) /,
@@ -420,7 +420,7 @@ const DIRECTIVES: readonly Difference[] = [
     onlyIn: /(argument\(s\) must be one of the following|argument must be 'yes' or 'no').*/g,
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'This server accepts the letters of Redis 8.8, and shows them in the order of Redis 7.2.',
     subjects: named('CONFIG SET notify-keyspace-events', 'local hostname'),
   },
@@ -431,7 +431,7 @@ const DIRECTIVES: readonly Difference[] = [
     onlyIn: /ocaSTIV/g,
   },
   {
-    oracles: ORACLES,
+    oracles: ALL_ORACLES,
     reason: 'This server does not skip a command that it cannot apply.',
     subjects: ['default of propagation-error-behavior'],
   },
@@ -444,7 +444,7 @@ const DIRECTIVES: readonly Difference[] = [
     ],
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'These directives have no effect here, so this server accepts values that they refuse.',
     subjects: [
       /^CONFIG SET (locale-collate|cluster-slot-stats-enabled|array-.*|key-memory-histograms|cluster-announce-client-ipv.|rdma-bind) /,
@@ -452,7 +452,7 @@ const DIRECTIVES: readonly Difference[] = [
     theirs: /ERR/,
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They accept fewer values than Redis 7.2.',
     subjects: [/^CONFIG SET dbfilename /],
     theirs: /can't be empty/,
@@ -483,7 +483,7 @@ const DIRECTIVES: readonly Difference[] = [
 
 const FILES: readonly Difference[] = [
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'Their checkers print whole paths, further counts, and lines of their log.',
     subjects: [/^check-aof of /],
     onlyIn:
@@ -495,7 +495,7 @@ const FILES: readonly Difference[] = [
     subjects: ['check-aof of its own log'],
   },
   {
-    oracles: CURRENT_ORACLES,
+    oracles: ALL_CURRENT_ORACLES,
     reason: 'They embed a string together with its key, so the length of the key decides too.',
     subjects: ['encoding of a loaded string'],
   },

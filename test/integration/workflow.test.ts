@@ -9,7 +9,7 @@ import { needs } from '../support/programs.js';
 
 test('the workflow passes actionlint', () => {
   needs('actionlint');
-  const { status, stdout, stderr } = spawnSync(ACTIONLINT, ['.github/workflows/readme.yml'], {
+  const { status, stdout, stderr } = spawnSync(ACTIONLINT, ['.github/workflows/checks.yml'], {
     cwd: ROOT,
     encoding: 'utf8',
   });

@@ -1,9 +1,6 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
 import { FOR_GOOD, type Fault, type Procedure } from '../simulator/faults/fault.js';
-import { drawServedPlan } from '../simulator/plan/draw-served-plan.js';
-import { drawShardedPlan } from '../simulator/plan/draw-sharded-plan.js';
-import { withServedOperator } from '../simulator/plan/families/index.js';
 import type { PlannedMembers, ServedPlan } from '../simulator/plan/plan.js';
 import type { Coverage } from '../simulator/report/coverage.js';
 import { outcomeReport } from '../simulator/report/outcome-report.js';
@@ -15,7 +12,6 @@ import {
   servedScenario,
   type ServedScenarioName,
 } from '../simulator/scenarios/served-scenarios.js';
-import { expectNothingBroken } from '../support/seeds.js';
 import { withVotesOfMasters } from './mutations/votes-of-masters.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
@@ -44,14 +40,6 @@ describe.each(['serves', 'waits'] as const)(
       );
     });
   },
-);
-
-test.each(['1', '2', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
-  expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
-);
-
-test.each(['2', '4', '7'])('seed %s with --shards breaks no rule', (seed) =>
-  expectNothingBroken(drawShardedPlan(seed), `--kind shards --seed ${seed}`),
 );
 
 describe('no rule is broken by the procedures', () => {

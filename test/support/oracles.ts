@@ -5,8 +5,12 @@ import type { Engine } from '../../src/apps/topologies/programs.js';
 /** Redis 7.0 from the PATH, Redis 8.8 or Valkey 9.1. */
 export type Oracle = 'redis' | CurrentOracle;
 
-export const CURRENT_ORACLES = ['redis8', 'valkey9'] as const satisfies readonly Oracle[];
-export const ORACLES = ['redis', ...CURRENT_ORACLES] as const satisfies readonly Oracle[];
+export const ALL_CURRENT_ORACLES = ['redis8', 'valkey9'] as const satisfies readonly Oracle[];
+export const ALL_ORACLES = ['redis', ...ALL_CURRENT_ORACLES] as const satisfies readonly Oracle[];
+
+/** The oracles for a test that is repeated for each one. The gate names a single one (scripts/suites.mjs). */
+export const ORACLES = ALL_ORACLES.filter((oracle) => oracle === (process.env.VEDETTE_ORACLE ?? oracle));
+export const CURRENT_ORACLES = ORACLES.filter((oracle) => oracle !== 'redis');
 
 export type OracleTool = 'server' | 'sentinel' | 'cli' | 'check-rdb' | 'check-aof' | 'benchmark';
 
@@ -25,5 +29,5 @@ export function oracleEngine(oracle: Oracle): Engine {
 export function oracleOf(engine: unknown): Oracle | undefined {
   if (engine === 'stock') return 'redis';
   const server = typeof engine === 'object' && engine !== null && 'server' in engine ? engine.server : engine;
-  return ORACLES.find((oracle) => server === oracleProgram(oracle));
+  return ALL_ORACLES.find((oracle) => server === oracleProgram(oracle));
 }

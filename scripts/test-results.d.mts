@@ -1,0 +1,6 @@
+export function resultsPathOf(root: string): string;
+export function recordResult(
+  path: string,
+  result: { file: string; hasPassed: boolean; cpuSeconds?: number; wallSeconds?: number },
+): void;
+export function passedFiles(path: string): Set<string>;

@@ -1,0 +1,3 @@
+import { bareTopologies, eachPairOfFaults, testSeeds } from '../covering.js';
+
+testSeeds(bareTopologies('sentinel'), eachPairOfFaults);

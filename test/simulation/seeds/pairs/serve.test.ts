@@ -1,0 +1,3 @@
+import { eachPairOfFaults, SERVE, testSeeds } from '../covering.js';
+
+testSeeds([SERVE], eachPairOfFaults);

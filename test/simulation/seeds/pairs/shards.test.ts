@@ -1,0 +1,3 @@
+import { eachPairOfFaults, SHARDS, testSeeds } from '../covering.js';
+
+testSeeds([SHARDS], eachPairOfFaults);
