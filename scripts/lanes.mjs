@@ -1,9 +1,11 @@
 /** Runs lanes of commands side by side, and sums the numbers of their tests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants, setPriority } from 'node:os';
+import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 
+/** A third of another process's share of a core. With less, tests could reach their timeouts on a busy machine. */
+const BACKGROUND_NICENESS = 5;
 const NUMBERS = /^(\d+) passed, (\d+) failed, (\d+) skipped$/;
 /** The lines of scripts/summary-reporter.mjs that are repeated at the end, because the output of the lanes is interleaved. */
 const PROBLEM = /^(FAIL |Not run without )/;
@@ -34,7 +36,7 @@ async function runStep({ name, command: [program, ...args], hasTests, isBackgrou
   const beganMs = performance.now();
   const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
   await once(child, 'spawn');
-  if (isBackground) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  if (isBackground) setPriority(child.pid, BACKGROUND_NICENESS);
   const stop = () => child.kill();
   process.once('exit', stop);
   const problems = [];

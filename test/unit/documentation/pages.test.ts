@@ -16,7 +16,7 @@ const ALL_PAGES = [...pagesIn(''), ...GUIDES, ...REFERENCE, ...INTERNALS];
 /** Debian has no client for Java, so no test runs that example. Its page says so. */
 const TESTED_LANGUAGES = ['js', 'python', 'go', 'ruby', 'yaml'];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.test.ts') && !name.startsWith('unit'))
+  .filter((name) => /^integration.*\.ts$|^(?!unit).*\.test\.ts$/.test(name))
   .map((name) => readFileSync(join(ROOT, 'test', name), 'utf8'));
 const SOURCES = ['src', 'test']
   .flatMap((folder) =>
