@@ -1,17 +1,20 @@
 /** Real members of `vedette serve` with the default timeouts tell a busy master from a lost one. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/times.js';
 import { clientAt, masterOf } from '../support/counting-client.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 
 const MEMBERS = [1, 2, 3];
 const CLIENTS = 200;
-/** Takes the given seconds of CPU time on any machine. */
+const PATIENTLY = { timeout: 60_000 };
+/** Takes 25 ms of CPU time on any machine, so that the burst lasts longer than a master may be silent. */
 const SLOW_INCREMENT = `
-  local finish = os.clock() + ARGV[1]
+  local finish = os.clock() + 0.025
   while os.clock() < finish do end
   return redis.call('INCR', KEYS[1])`;
 
@@ -37,10 +40,12 @@ test.skipIf(process.platform !== 'linux')(
     const before = await history();
     expect(before).toHaveLength(3);
 
-    // The burst and the script each last longer than a server may be silent.
-    const counts = await Promise.all(clients.map((client) => client.eval(SLOW_INCREMENT, 1, 'count', 0.025)));
+    const counts = await Promise.all(clients.map((client) => client.eval(SLOW_INCREMENT, 1, 'count')));
     expect(new Set(counts)).toEqual(new Set(clients.map((_, index) => index + 1)));
-    expect(await clients[0].eval(SLOW_INCREMENT, 1, 'count', 4)).toBe(CLIENTS + 1);
+    const endless = clients[1].eval('while true do end', 0).catch(String);
+    await sleep(DEFAULT_DOWN_AFTER_MS + 1000);
+    await expect.poll(() => clients[2].script('KILL'), PATIENTLY).toBe('OK');
+    expect(await endless).toContain('Script killed');
     expect(await clients[0].set('large', Buffer.alloc(12 * 1024 * 1024))).toBe('OK');
     expect(await history()).toEqual(before);
 
@@ -54,10 +59,10 @@ test.skipIf(process.platform !== 'linux')(
       // Without a majority no election ends the state that the test waits for.
       for (const number of [voter, master]) signal(number, 'SIGSTOP');
       await expect
-        .poll(() => server.info('replication'), { timeout: 60_000 })
+        .poll(() => server.info('replication'), PATIENTLY)
         .toContain('durable_master_machine_silent:1');
       signal(voter, 'SIGCONT');
-      expect(await clientAt(members, watcher).incr('count')).toBe(CLIENTS + 2);
+      expect(await clientAt(members, watcher).incr('count')).toBe(CLIENTS + 1);
     } finally {
       for (const number of [voter, master]) signal(number, 'SIGCONT');
     }
