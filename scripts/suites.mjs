@@ -54,8 +54,16 @@ export const PARTS = {
   // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
   oracles: [],
   upgrades: ['upgrade/'],
-  procedures: within('integration', 'serve-procedures serve-containers serve-slips'),
-  backups: within('integration/backup', 'providers restore whole'),
+  procedures: within(
+    'integration',
+    'serve-procedures serve-containers serve-slips serve-clients majority load',
+  ),
+  interoperability: within(
+    'integration',
+    'interoperability cluster-migration cluster-dialects listpack-borders',
+    'sentinel-libraries script-clients log-resumption tls-renewal',
+  ),
+  backups: within('integration/backup', 'drill places providers restore whole'),
   migrations: within('integration/migration', 'steps sharding'),
   tools: within(
     'integration',
@@ -71,7 +79,10 @@ export const PARTS = {
     ),
   ],
   wine: ['integration/windows'],
-  installs: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
+  installs: within(
+    'integration',
+    'package arguments node-releases oldest-node code-cache workflow missing-programs',
+  ),
   'package-managers': ['integration/package-managers'],
 };
 

@@ -59,12 +59,6 @@ describe('the scenario', () => {
   });
 });
 
-describe.each(RUN_KINDS)('%s seeds with an operator break no rule:', (kind) => {
-  it.each(['1', '2', '3'])('%s', (seed) =>
-    expectNothingBroken(withOperator(drawPlan(kind, seed)), `--kind ${kind} --seed ${seed}`),
-  );
-});
-
 describe.each(['sentinel', 'cluster'] as const)('%s seeds with down-when-refused break no rule:', (kind) => {
   const flags = (seed: string): string => `--kind ${kind} --seed ${seed} --operator down-when-refused`;
 

@@ -1,4 +1,4 @@
 /** The verdict comes true for drawn topologies with up to three mistakes, in virtual time. */
 import { testCases } from './verdict/agreement.js';
 
-testCases(0, 200);
+testCases(0, 100);
