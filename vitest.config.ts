@@ -65,6 +65,8 @@ const NO_CLOUD = {
 };
 
 const common = {
+  // A forgotten `only` would hide the other tests of its file.
+  allowOnly: false,
   setupFiles: ['test/support/before-each-file.ts'],
   // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
   testTimeout: 300_000,

@@ -14,9 +14,11 @@ import { writeLicences } from './build/licences.mjs';
 import { bundlePage, copyChartLibrary } from './build/page.mjs';
 import { writeSbom } from './build/sbom.mjs';
 import { compileSimulator } from './build/simulator.mjs';
+import { beginBuild } from './build/stamp.mjs';
 import { describeTypes } from './build/types.mjs';
 
 const startedAtMs = Date.now();
+const finishBuild = beginBuild();
 
 compile();
 await compileKernels();
@@ -28,6 +30,7 @@ writeLicences();
 writeSbom();
 removeStale(dist);
 if (isBundled) compileAhead();
+finishBuild();
 
 function compile() {
   const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc');

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
+import { pidsFrom } from '../test/support/served-members.mjs';
 
 /** A third of another process's share of a core. With less, tests could reach their timeouts on a busy machine. */
 const BACKGROUND_NICENESS = 5;
@@ -37,7 +38,7 @@ async function runStep({ name, command: [program, ...args], hasTests, isBackgrou
   const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
   await once(child, 'spawn');
   if (isBackground) setPriority(child.pid, BACKGROUND_NICENESS);
-  const stop = () => child.kill();
+  const stop = () => pidsFrom(child.pid).forEach(interrupt);
   process.once('exit', stop);
   const problems = [];
   let numbers = null;
@@ -56,6 +57,15 @@ async function runStep({ name, command: [program, ...args], hasTests, isBackgrou
     problems.push(`FAIL ${name}: ended with ${signal ?? `status ${status}`} after ${passed} tests`);
   const failed = isBroken ? 1 : failedTests;
   return { name, passed, failed, skipped, problems, tookMs: performance.now() - beganMs };
+}
+
+/** As Ctrl-C does, after which Vitest ends the servers of its tests. */
+function interrupt(pid) {
+  try {
+    process.kill(pid, 'SIGINT');
+  } catch (error) {
+    if (error.code !== 'ESRCH') throw error;
+  }
 }
 
 function secondsText(ms) {

@@ -53,9 +53,14 @@ export class RunDirectory {
   async clear(withSkips, patienceMs = PATIENCE_MS) {
     const deadlineMs = Date.now() + patienceMs;
     while (this.#leftovers(withSkips).length > 0 && Date.now() < deadlineMs) await setTimeout(100);
-    const lines = this.#leftovers(withSkips).map(({ place, what }) => `${this.#ownerOf(place)} left ${what}`);
+    const lines = this.list(withSkips);
     this.remove();
     return lines;
+  }
+
+  /** The same lines, without a wait and without removing anything. */
+  list(withSkips) {
+    return this.#leftovers(withSkips).map(({ place, what }) => `${this.#ownerOf(place)} left ${what}`);
   }
 
   remove() {

@@ -4,16 +4,19 @@
  * Tests with real processes mostly wait, and must not be starved. Tests in virtual time need only CPU time, and do not care when
  * they get it. So both run at once, the latter at a lower priority.
  */
+import { rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { Argument, program } from 'commander';
-import { buildIfStale } from './fresh-build.mjs';
+import { isBuildCurrent } from './build/stamp.mjs';
 import { runLanes } from './lanes.mjs';
 import { GATE, GATE_ORACLE, isVirtual, PARTS, ROOT, suiteOf, SUITES, TEST_FILES } from './suites.mjs';
-import { CheckoutError, passedFiles, resultsPathOf } from './test-results.mjs';
+import { CheckoutError, passedFiles, resultsPathOf, wasEditedSince } from './test-results.mjs';
 
 const VITEST = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const VIRTUAL_WORKERS = 2;
+/** Any other variable of the project would shorten or change the tests. */
+const INHERITED_VARIABLES = /^VEDETTE_(REQUIRE_PROGRAMS|\w+_BIN)$/;
 
 program
   .command('change')
@@ -38,11 +41,12 @@ program
     '--pending',
     'only the files that have not passed on exactly this source, those of the gate included',
   )
+  .option('--seed <number>', 'another seed for the property tests')
   .option('--list', 'print the files instead of running them')
-  .action((named, { pending, list }) => {
+  .action((named, { pending, list, seed }) => {
     const suites = named.length > 0 ? named : [...(pending ? GATE : []), ...Object.keys(PARTS)];
     const files = pending ? pendingAmong(filesOf(suites)) : filesOf(suites);
-    return list ? files.forEach((file) => console.log(file)) : run(stepsFor(files));
+    return list ? files.forEach((file) => console.log(file)) : run(stepsFor(files), { VEDETTE_SEED: seed });
   });
 program
   .command('verify')
@@ -99,8 +103,18 @@ function npm(...args) {
 }
 
 async function run(lanes, variables = {}) {
-  const env = { ...process.env, ...variables, VEDETTE_RESULTS: resultsPathOf(ROOT) };
+  const [beganMs, resultsPath] = [Date.now(), resultsPathOf(ROOT)];
+  process.on('exit', () => {
+    if (!wasEditedSince(ROOT, beganMs)) return;
+    rmSync(resultsPath, { force: true });
+    console.error('The source has changed during this run, so its results are not kept.');
+  });
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !name.startsWith('VEDETTE_') || INHERITED_VARIABLES.test(name),
+  );
+  const env = { ...Object.fromEntries(inherited), ...variables, VEDETTE_RESULTS: resultsPath };
   // Otherwise each lane would begin its own build.
-  buildIfStale();
-  process.exitCode = (await runLanes(lanes, { cwd: ROOT, env })) ? 0 : 1;
+  const build = { name: 'build', command: [process.execPath, join(ROOT, 'scripts', 'build.mjs')] };
+  const isBuilt = isBuildCurrent() || (await runLanes([[build]], { cwd: ROOT, env }));
+  process.exitCode = isBuilt && (await runLanes(lanes, { cwd: ROOT, env })) ? 0 : 1;
 }

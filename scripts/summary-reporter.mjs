@@ -15,11 +15,15 @@ export default class SummaryReporter {
   #directory = null;
   #resultsPath = process.env.VEDETTE_RESULTS;
 
-  onInit() {
+  onInit({ state }) {
     // Some tests run Vitest themselves, under other conditions.
     delete process.env.VEDETTE_RESULTS;
     // An interrupted run does not reach its end.
-    process.once('exit', () => this.#directory?.remove());
+    process.once('exit', () => {
+      if (this.#directory === null) return;
+      this.#revoke(state.getTestModules(), this.#directory.list([]), state.getUnhandledErrors());
+      this.#directory.remove();
+    });
   }
 
   onTestRunStart() {
@@ -28,12 +32,8 @@ export default class SummaryReporter {
   }
 
   onTestModuleEnd(module) {
-    // A test that was skipped for want of a program has shown nothing, and one that was interrupted has no result.
-    const isComplete = [...module.children.allTests()].every(
-      (test) =>
-        missingProgramOf(test) === undefined &&
-        (test.result().state === 'passed' || test.options.mode === 'skip'),
-    );
+    // A skipped test has shown nothing, and an interrupted one has no result.
+    const isComplete = [...module.children.allTests()].every((test) => test.result().state === 'passed');
     const { collectDuration, duration } = module.diagnostic();
     this.#record({
       file: module.relativeModuleId,
@@ -48,6 +48,15 @@ export default class SummaryReporter {
     if (this.#resultsPath !== undefined && !lacksOracles) recordResult(this.#resultsPath, result);
   }
 
+  /** These failures are found only after their files have ended. */
+  #revoke(modules, leftovers, unhandledErrors) {
+    for (const { relativeModuleId: file, moduleId } of modules) {
+      const hasLeftovers = leftovers.some((line) => line.startsWith(`${file} `));
+      const hasErrors = unhandledErrors.some((error) => (error.VITEST_TEST_PATH ?? moduleId) === moduleId);
+      if (hasLeftovers || hasErrors) this.#record({ file, hasPassed: false });
+    }
+  }
+
   async onTestRunEnd(modules, unhandledErrors) {
     if (modules.length > 1) printCpuTimes(modules);
     const withSkips = modules.filter((module) => !module.children.allTests('skipped').next().done);
@@ -56,11 +65,7 @@ export default class SummaryReporter {
     this.#directory = null;
     for (const line of leftovers) console.log(`FAIL ${line}`);
     for (const error of unhandledErrors) printFailure('outside of a test', [error]);
-    for (const { relativeModuleId: file, moduleId } of modules) {
-      const hasLeftovers = leftovers.some((line) => line.startsWith(`${file} `));
-      const hasErrors = unhandledErrors.some((error) => (error.VITEST_TEST_PATH ?? moduleId) === moduleId);
-      if (hasLeftovers || hasErrors) this.#record({ file, hasPassed: false });
-    }
+    this.#revoke(modules, leftovers, unhandledErrors);
     const areProgramsRequired = process.env.VEDETTE_REQUIRE_PROGRAMS !== undefined;
     const counts = { passed: 0, failed: unhandledErrors.length + leftovers.length, skipped: 0 };
     const missing = new Map();

@@ -10,15 +10,23 @@ import { dirname, join } from 'node:path';
 /** Its message is complete, so it is shown without a stack. */
 export class CheckoutError extends Error {}
 
-/** The file for the results of a checkout. Any change of a file that git does not ignore gives another one. */
-export function resultsPathOf(root) {
+function sourceFiles(root) {
   const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const { status, stdout, stderr, error } = spawnSync('git', listing, { cwd: root, encoding: 'utf8' });
   if (status !== 0) throw new CheckoutError(`This needs a git checkout: ${error?.message ?? stderr.trim()}`);
   const isFile = (path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true;
+  return [...new Set(stdout.split('\0'))].filter(isFile).sort();
+}
+
+/** Whether a source was written since then, even if it has its former text again. */
+export function wasEditedSince(root, timeMs) {
+  return sourceFiles(root).some((path) => statSync(join(root, path)).mtimeMs > timeMs);
+}
+
+/** The file for the results of a checkout. Any change of a file that git does not ignore gives another one. */
+export function resultsPathOf(root) {
   const hash = createHash('sha256');
-  for (const path of [...new Set(stdout.split('\0'))].filter(isFile).sort())
-    hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
+  for (const path of sourceFiles(root)) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
   return join(root, '.test-results', `${hash.digest('hex').slice(0, 16)}.tsv`);
 }
 

@@ -32,11 +32,10 @@ jobs:
         if: env.IS_NIGHTLY == 'false'
       - run: .ci/install
         if: env.IS_NIGHTLY == 'true'
-      - run: npm run test:release
+      - run: npm run test:release -- --seed "$GITHUB_RUN_NUMBER"
         if: env.IS_NIGHTLY == 'true'
         env:
           VEDETTE_REQUIRE_PROGRAMS: 1
-          VEDETTE_SEED: ${{ github.run_number }}
       - run: npm run explore -- 30
         if: env.IS_NIGHTLY == 'true' && !cancelled()
   readme:

@@ -12,6 +12,7 @@ import { startSentinelTopology, type SentinelTopology } from '../../src/apps/top
 import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { textOfReplacedFile } from '../../src/base/platform/in-place-replacement.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { needs } from '../support/programs.js';
 import { RealServers } from '../support/real-servers.js';
 import { OUR_SERVER } from '../support/running-server.js';
 
@@ -48,8 +49,9 @@ function mounting(program: string, files: readonly string[]): string {
   return path;
 }
 
-// Skipped where neither root nor a user may make mount namespaces.
-describe.skipIf(namespace === undefined)('a file that is a mount', () => {
+describe('a file that is a mount', () => {
+  if (namespace === undefined) needs('namespaces');
+
   it('lets three sentinels vote, fail over, and remember it', async () => {
     const sentinel = mounting(OUR_SENTINEL, ['$1']);
     topology = await startSentinelTopology(platform, {

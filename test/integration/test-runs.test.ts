@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { runLanes, type Step } from '../../scripts/lanes.mjs';
-import { passedFiles, resultsPathOf } from '../../scripts/test-results.mjs';
+import { passedFiles, resultsPathOf, wasEditedSince } from '../../scripts/test-results.mjs';
 import { ROOT, textOf } from '../support/documentation.js';
 import { needs } from '../support/programs.js';
 
@@ -49,6 +49,7 @@ test('a file counts as passed only after a complete run on the present source', 
     passes: '',
     fails: 'throw new Error()',
     'lacks-program': "task.meta.missingProgram = { name: 'a program' }; skip()",
+    skipped: 'skip()',
     'throws-later': 'void Promise.reject(new Error()); await new Promise((resolve) => setImmediate(resolve))',
   };
   for (const [name, body] of Object.entries(bodies))
@@ -59,6 +60,7 @@ test('a file counts as passed only after a complete run on the present source', 
   const env = { ...process.env, VEDETTE_RESULTS: resultsPathOf(root) };
   spawnSync(process.execPath, [vitest, 'run', '--globals', '--reporter', reporter], { cwd: root, env });
   expect([...passedFiles(resultsPathOf(root))]).toEqual(['passes.test.js']);
+  expect([wasEditedSince(root, 0), wasEditedSince(root, Date.now())]).toEqual([true, false]);
   write('src/new.ts', '');
   expect([...passedFiles(resultsPathOf(root))]).toEqual([]);
 });
