@@ -10,7 +10,8 @@ type Project = 'built' | 'alone' | 'mocked';
 function projectOf(path: string): Project {
   const text = readFileSync(join(ROOT, path), 'utf8');
   // A file that replaces modules or timers needs a new process, and modules that Vitest has loaded itself.
-  if (/\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(text)) return 'mocked';
+  if (/\bvi\.(mock|doMock|resetModules|useFakeTimers)\(|^\/\/ Needs its own process\b/m.test(text))
+    return 'mocked';
   return /^\/\/ Runs alone\b/m.test(text) ? 'alone' : 'built';
 }
 

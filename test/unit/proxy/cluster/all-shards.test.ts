@@ -1,4 +1,5 @@
 /** The proxy of a cluster never answers for one shard as if for all. */
+// Needs its own process, because hasFrozenValues also counts the snapshots that earlier files have abandoned.
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasFrozenValues } from '../../../../src/data/keyspace/store/blocks.js';
 import { Value } from '../../../../src/data/keyspace/value.js';
