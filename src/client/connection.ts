@@ -20,6 +20,8 @@ import { ReplyError, type Reply } from './reply.js';
 export interface ClientPlatform extends Pick<Platform, 'network' | 'timers'> {
   /** The network for the connections to sentinels, if it is another one. */
   readonly sentinelNetwork?: Platform['network'];
+  /** Discovery ignores the peers that a sentinel lists, because any client that may publish can add to that list. */
+  readonly ignoresSentinelPeers?: boolean;
 }
 
 export interface ConnectionOptions extends Credentials {

@@ -100,7 +100,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
     this.newest = new NewestConfiguration(machine.timers);
-    this.list = new SentinelList(options.sentinels);
+    this.list = new SentinelList(options.sentinels, machine.ignoresSentinelPeers);
     this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
     this.subscriptions = new FailoverSubscriptions({
       platform,

@@ -23,7 +23,10 @@ export interface ReportedSentinel {
 export class SentinelList {
   private entries: ListedSentinel[];
 
-  constructor(configured: readonly HostAndPort[]) {
+  constructor(
+    configured: readonly HostAndPort[],
+    private readonly ignoresPeers = false,
+  ) {
     const unique = new Map(configured.map((address) => [formatAddress(address), address]));
     this.entries = [...unique.values()].map((address) => ({ address, isConfigured: true, runId: null }));
   }
@@ -50,7 +53,7 @@ export class SentinelList {
     const known = (other: ReportedSentinel): boolean =>
       kept.some((entry) => sameAddress(entry.address, other.address) || entry.runId === other.runId);
     const added = reported
-      .filter((other) => !known(other))
+      .filter((other) => !this.ignoresPeers && !known(other))
       .map((other) => ({ address: other.address, isConfigured: false, runId: other.runId }));
     this.entries = [...kept, ...added].filter((entry) => !this.isDouble(entry, kept));
 

@@ -17,9 +17,17 @@ import {
   SOURCE_QUESTIONS,
   type SourceAccess,
 } from '../operations/migration/source/access.js';
-import { fence, formerSettingsOf, isFenced, unfence } from '../operations/migration/source/fence.js';
+import {
+  fence,
+  formerSettingsOf,
+  hasForeignFence,
+  isFenced,
+  unfence,
+} from '../operations/migration/source/fence.js';
 import { describeProblems, takeInventory, type Inventory } from '../operations/migration/source/inventory.js';
 import { runProcedure, type Procedure } from '../operations/migration/source/procedure.js';
+import { recordTakeOver, takeOverRecord } from '../operations/migration/take-over.js';
+import type { MigrationRecord } from '../instance/migration/record.js';
 import type { ServerAccess } from './access/server-access.js';
 import type { ControllerContext } from './controllers/controller.js';
 import { waiting, type Note } from './model/note-kinds.js';
@@ -83,8 +91,11 @@ export class MoveIn {
     };
     const proceed = (inventory: Inventory, { assignments, remarks }: SourceAccess): void => {
       for (const remark of remarks) this.context.log.warning(remark);
+      const record = takeOverRecord(this.context.machine.platform.random, inventory);
       const goOn = (): void =>
-        fences ? this.fenceAndCatchUp(connection, inventory, finish) : this.catchUp(connection, finish);
+        fences
+          ? this.fenceAndCatchUp(connection, inventory, record, finish)
+          : this.catchUp(connection, record, finish);
       // An earlier attempt may have brought users that the source has deleted since.
       const { ledger } = this.context;
       const brought = new Map(assignments);
@@ -223,7 +234,8 @@ export class MoveIn {
           servers.length < found.servers.length
             ? -1
             : found.unreachable.findIndex(({ address }) => String(address.port) === own.get('tcp_port'));
-        then({ servers, unreachable: found.unreachable.filter((_, index) => index !== ownIndex) });
+        const unreachable = found.unreachable.filter((_, index) => index !== ownIndex);
+        then({ servers, unreachable, remarks: found.remarks });
       });
     });
   }
@@ -231,11 +243,14 @@ export class MoveIn {
   private fenceAndCatchUp(
     connection: ClientConnection,
     { servers, unreachable }: Inventory,
+    record: MigrationRecord,
     done: OrderDone,
   ): void {
     const [master] = servers;
     const advice = 'Stop its writers yourself, and give --writers-stopped.';
     if (master.settings === null) return done(`the source refuses CONFIG GET. ${advice}`);
+    if (hasForeignFence(master, {}))
+      return done('`vedette migrate` has fenced the source, so its target may have later writes');
     this.run(fence(servers), (failures) => {
       const fenced = servers.filter((server) => !failures.some(({ address }) => address === server.address));
       const finish: Done = (refusal) => {
@@ -250,12 +265,12 @@ export class MoveIn {
           ),
         );
       };
-      if (fenced.includes(master)) this.catchUp(connection, finish);
+      if (fenced.includes(master)) this.catchUp(connection, record, finish);
       else finish(`the source refuses CONFIG SET: ${failures[0].reason}. ${advice}`);
     });
   }
 
-  private catchUp(connection: ClientConnection, done: Done): void {
+  private catchUp(connection: ClientConnection, record: MigrationRecord, done: Done): void {
     const { server, context } = this;
     const { clock, timers } = context.machine.platform;
     ask(connection, ['INFO', 'replication'], done, (reply) => {
@@ -276,7 +291,14 @@ export class MoveIn {
         this.readOwnInfo(done, (ownInfo) => {
           const problem = memoryProblem(context.settings.self, ownInfo);
           if (problem !== null) return done(problem);
-          server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
+          recordTakeOver(server.connect(), record, SOURCE_TIMEOUT_MS, (failure) =>
+            // After a failure the server starts again as a replica of the source.
+            server.stop(() =>
+              failure === null
+                ? context.folder.save({ hasMovedIn: true }, () => done(null))
+                : done(`this member cannot record the cutover: ${failure}`),
+            ),
+          );
         });
       });
     });
@@ -289,7 +311,7 @@ function shardingProblem({ servers: [{ name, nodes }] }: Inventory): string | nu
     : null;
 }
 
-function fenceRemarks({ servers, unreachable }: Inventory): string[] {
+function fenceRemarks({ servers, unreachable }: Omit<Inventory, 'remarks'>): string[] {
   const names = servers.map(({ name }) => name).join(', ');
   const restart = servers[0].isServed
     ? ''

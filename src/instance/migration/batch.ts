@@ -4,24 +4,18 @@ import { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 
-const LONGEST_SHOWN_BYTES = 128;
+const MAX_SHOWN_BYTES = 128;
 
 /** `SET of the key "a"`. @param command undefined for an unknown one, whose first argument is usually its key */
 export function describeWrite(command: Command | undefined, request: Request): string {
-  const shown = (index: number): string => quoteBytes(request.text(index).slice(0, LONGEST_SHOWN_BYTES));
+  const shown = (index: number): string => quoteBytes(request.text(index).slice(0, MAX_SHOWN_BYTES));
   const name = toUpperAscii(shown(0).slice(1, -1));
   const keys = command?.keys.find(request) ?? { count: request.count - 1, positions: [1] };
   return keys.count === 0 ? name : `${name} of the key ${shown(keys.positions[0])}`;
 }
 
 /** Returns why a write has failed, or null. The writes before it stay applied. */
-export function applyBatch(
-  caller: Client,
-  applier: Client,
-  bytes: Buffer,
-  start: number,
-  end: number,
-): string | null {
+export function applyBatch(caller: Client, applier: Client, bytes: Buffer): string | null {
   const { keyspace, commands, memory } = caller.server;
   const { expiryMode } = keyspace;
   const request = new Request();
@@ -30,8 +24,8 @@ export function applyBatch(
   // As for a replica, only the source decides when a key expires.
   keyspace.expiryMode = 'see';
   try {
-    for (let at = start; at < end; at = request.end) {
-      if (!request.locate(bytes, at, end)) return 'the batch is malformed';
+    for (let at = 0; at < bytes.length; at = request.end) {
+      if (!request.locate(bytes, at, bytes.length)) return 'the batch is malformed';
       const command = commands.findCalled(request);
       if (command === undefined || !isDataWrite(command) || !command.acceptsArgumentCount(request.count))
         return `${describeWrite(undefined, request)}: the target does not support this command`;

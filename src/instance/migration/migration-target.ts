@@ -2,6 +2,7 @@
  * A server as the target of `vedette migrate`. The migration's record travels with the dataset, in the replication stream, the AOF
  * and snapshots. So after any failover or restart it describes exactly the data that the server has.
  */
+import { encodeCommands } from '../../base/resp/command-writer.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { KEEPS_EXPIRED_FIELD, MIGRATION_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
@@ -16,16 +17,23 @@ import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';
 import { MIGRATION_COMMAND, parseRecord, refusesClients, type MigrationRecord } from './record.js';
+import { Sweep, SWEEP_ACTIONS } from './retained-keys.js';
 
 const IMPORTING = 'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
 const ROLLED_BACK = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
+const TOO_LARGE = 'ERR the batch is larger than 2 GB';
 const SLOT_MOVES: ReadonlySet<string> = new Set(['cluster|migrateslots', 'cluster|importslots']);
 const BATCH_INDEX = 4;
+const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
 export class MigrationTarget implements Gate {
   readonly rank = GateRank.Migration;
   record: MigrationRecord = {};
   private applier: Client | null = null;
+  /** The running sweep, with the arguments of its command. Any other change of the record or the data ends it. */
+  private sweeping: { readonly words: string; readonly sweep: Sweep } | null = null;
+  /** The beginning of each client's next batch. */
+  private readonly parts = new WeakMap<Client, { readonly chunks: Buffer[]; bytes: number }>();
 
   constructor(
     private readonly server: Server,
@@ -50,6 +58,7 @@ export class MigrationTarget implements Gate {
       if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
     replication.datasetListeners.push((event) => {
+      this.sweeping = null;
       this.takeLoaded();
       if (event === 'given-up') this.install({});
     });
@@ -106,32 +115,88 @@ export class MigrationTarget implements Gate {
           handler: (client, request) => this.update(client, request),
           ...common,
         },
+        {
+          name: 'part',
+          syntax: 'bytes',
+          summary: 'Adds bytes to the beginning of the next batch, which is too large for one request.',
+          arity: 3,
+          flags: ['write', 'admin', 'noscript', 'no_multi', 'skip_slowlog'],
+          handler: (client, request) => this.addPart(client, request),
+          ...common,
+        },
+        {
+          name: 'sweep',
+          syntax: 'expected changes action',
+          summary:
+            'Renames or deletes some keys of a copy. After the last one it changes the record, and returns 1.',
+          arity: 5,
+          flags: ['write', 'admin', 'noscript', 'no_multi', 'skip_slowlog'],
+          handler: (client, request) => this.sweep(client, request),
+          ...common,
+        },
       ],
       ...common,
     };
   }
 
   private update(client: Client, request: Request): void {
-    const { server } = this;
+    const { chunks = [], bytes = 0 } = this.parts.get(client) ?? {};
+    this.parts.delete(client);
+    if (bytes > MAX_BATCH_BYTES) return client.reply.error(TOO_LARGE);
+    if (request.count > BATCH_INDEX + 1) return client.reply.error('ERR syntax error');
+    const changes = this.changesIn(client, request, { parts: String(chunks.length || '') });
+    if (changes === null) return;
+    if (request.count > BATCH_INDEX) chunks.push(argumentOf(request, BATCH_INDEX));
+    if (this.apply(client, chunks.length === 1 ? chunks[0] : Buffer.concat(chunks), changes))
+      client.reply.ok();
+  }
+
+  private addPart(client: Client, request: Request): void {
+    const parts = this.parts.get(client) ?? { chunks: [], bytes: 0 };
+    const chunk = argumentOf(request, 2);
+    this.parts.set(client, parts);
+    parts.bytes += chunk.length;
+    if (parts.bytes > MAX_BATCH_BYTES) return client.reply.error(TOO_LARGE);
+    parts.chunks.push(Buffer.from(chunk));
+    client.reply.ok();
+  }
+
+  private sweep(client: Client, request: Request): void {
+    const action = SWEEP_ACTIONS.find((name) => request.isWord(4, name));
+    if (action === undefined) return client.reply.error('ERR syntax error');
+    const changes = this.changesIn(client, request);
+    if (changes === null) return;
+    const { retained, phase } = this.record;
+    if (retained === undefined || phase !== 'importing') return client.reply.error('ERR no copy is retained');
+    const words = request.texts().join();
+    const sweep =
+      this.sweeping?.words === words
+        ? this.sweeping.sweep
+        : new Sweep(this.server.keyspace, action, retained);
+    const batch = encodeCommands(sweep.next());
+    if (!this.apply(client, batch, sweep.isComplete ? changes : {})) return;
+    if (!sweep.isComplete) this.sweeping = { words, sweep };
+    client.reply.integer(Number(sweep.isComplete));
+  }
+
+  /** Replies with an error and returns null, unless the record has the expected fields. */
+  private changesIn({ reply }: Client, request: Request, own: MigrationRecord = {}): MigrationRecord | null {
     const [expected, changes] = [parseRecord(request.text(2)), parseRecord(request.text(3))];
-    if (expected === null || changes === null || 'keys' in changes || request.count > BATCH_INDEX + 1)
-      return client.reply.error('ERR syntax error');
-    const present = new Map(Object.entries(this.state));
-    if (Object.entries(expected).some(([name, value]) => (present.get(name) ?? '') !== value))
-      return client.reply.error('CONFLICT The state of the migration has changed.');
+    const present = new Map(Object.entries({ ...this.state, ...own }));
+    if (expected === null || changes === null || 'keys' in changes) reply.error('ERR syntax error');
+    else if (Object.entries(expected).some(([name, value]) => (present.get(name) ?? '') !== value))
+      reply.error('CONFLICT The state of the migration has changed.');
+    else return changes;
+    return null;
+  }
+
+  /** Replies with an error and returns false if a write fails. */
+  private apply(client: Client, batch: Buffer, changes: MigrationRecord): boolean {
+    const { server } = this;
     let failure: string | null = 'a write was interrupted';
     try {
       this.applier ??= server.clients.createInternal('normal');
-      failure =
-        request.count === BATCH_INDEX
-          ? null
-          : applyBatch(
-              client,
-              this.applier,
-              request.buffer,
-              request.startOf(BATCH_INDEX),
-              request.endOf(BATCH_INDEX),
-            );
+      failure = applyBatch(client, this.applier, batch);
     } finally {
       // Part of a failed batch is applied, so no position describes the data any more.
       const outcome = failure === null ? changes : { failure };
@@ -140,8 +205,8 @@ export class MigrationTarget implements Gate {
       server.dispatcher.suppressPropagation();
       server.propagation.add(NO_DATABASE, recordCommand(outcome));
     }
-    if (failure === null) client.reply.ok();
-    else client.reply.error(`UNAPPLIED ${failure}`);
+    if (failure !== null) client.reply.error(`UNAPPLIED ${failure}`);
+    return failure === null;
   }
 
   private change(changes: MigrationRecord): void {
@@ -154,6 +219,7 @@ export class MigrationTarget implements Gate {
   private install(record: MigrationRecord): void {
     const { server } = this;
     this.record = record;
+    this.sweeping = null;
     if (server.isMigrating === refusesClients(record)) return;
     server.isMigrating = refusesClients(record);
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;
@@ -164,6 +230,10 @@ export class MigrationTarget implements Gate {
       if (client.blocked?.kind === 'keys' && client.command?.isWrite === true)
         server.blocking.unblock(client, this.refusalText);
   }
+}
+
+function argumentOf(request: Request, index: number): Buffer {
+  return request.buffer.subarray(request.startOf(index), request.endOf(index));
 }
 
 /** Stock replicas and backups ignore an unknown capability. */

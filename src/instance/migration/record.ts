@@ -1,8 +1,11 @@
 /** The record that `vedette migrate` keeps in each shard of its target. A missing field counts as empty. Pure. */
 import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-shapes.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
 
 export const MIGRATION_COMMAND = 'migration';
+/** Of the random ids in a record. */
+export const ID_LENGTH = 16;
 
 /**
  * - `importing`: the source takes the writes, and the target gets a copy
@@ -13,6 +16,14 @@ export const MIGRATION_COMMAND = 'migration';
  */
 export type Phase = '' | 'importing' | 'complete' | 'exporting' | 'releasing' | 'rolled-back';
 
+/**
+ * - `saving`: the keys of the former copy are being renamed, so all keys belong to it
+ * - `saved`: all keys under their own names belong to the new copy
+ * - `restoring`: the new copy is deleted, and the former keys are getting their names back
+ * - `discarding`: the new copy is complete, and the former keys are being deleted
+ */
+export type RetentionStage = '' | 'saving' | 'saved' | 'restoring' | 'discarding';
+
 /** The server acts on `phase` and `failure`. It only stores, compares and shows the other fields. */
 export interface MigrationRecord {
   readonly phase?: Phase;
@@ -20,9 +31,15 @@ export interface MigrationRecord {
   readonly failure?: string;
   /** Read-only: the number of keys in the shard. */
   readonly keys?: string;
-  /** The address by which the operator has named the source, and the topology behind it as JSON. */
+  /** Only as an expected field: the number of parts that the connection has sent for this batch. */
+  readonly parts?: string;
+  /** A random id of the migration. Release 0.5.0 wrote none. */
+  readonly id?: string;
+  /** The address by which the operator has named the source. */
   readonly source?: string;
+  /** As JSON: the topology behind that address, and the addresses and ids of the source's servers. */
   readonly topology?: string;
+  readonly identity?: string;
   /** A random id of the one process that may send batches, and the number of its last batch. */
   readonly writer?: string;
   readonly batch?: string;
@@ -32,6 +49,18 @@ export interface MigrationRecord {
   readonly streams?: string;
   /** After a copy by SCAN: a digest of the source's write counters. */
   readonly scanned?: string;
+  /** Set when a copy by SCAN has stored its last key. */
+  readonly scanEnded?: string;
+  /** While a new full copy runs: the id in the names of the former copy's keys, and that copy's fields as JSON. */
+  readonly retained?: string;
+  readonly retainedFields?: string;
+  readonly retention?: RetentionStage;
+  /** The code of the former copy's function libraries, as JSON. */
+  readonly retainedFunctions?: string;
+  /** Set when `abort` begins to delete the copy. */
+  readonly aborted?: string;
+  /** The run ids of the source's masters that a rollback has filled. */
+  readonly refilled?: string;
   /** A random id of the running cutover or rollback. */
   readonly operation?: string;
   /** As JSON: the source's settings before the fence, and the users and settings that were copied. */
@@ -49,4 +78,19 @@ export function parseRecord(json: string): MigrationRecord | null {
 
 export function refusesClients({ phase = '' }: MigrationRecord): boolean {
   return phase !== '' && phase !== 'complete';
+}
+
+export function updateCommand(expected: MigrationRecord, changes: MigrationRecord): string[] {
+  return [
+    MIGRATION_COMMAND,
+    'UPDATE',
+    ...[expected, changes].map((each) => bytesFromText(JSON.stringify(each))),
+  ];
+}
+
+/** The changes that remove fields of a record. By default only `subjects` stays, so that a later migration updates the copied users. */
+export function cleared(record: MigrationRecord, names = /^(?!subjects$)/): MigrationRecord {
+  return Object.fromEntries(
+    Object.keys(record).flatMap((name) => (name !== 'keys' && names.test(name) ? [[name, '']] : [])),
+  );
 }

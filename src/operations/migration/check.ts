@@ -4,8 +4,11 @@ import { printable } from '../monitoring/reading/member-text.js';
 import { readFacts } from './checking/facts.js';
 import { dataBytesOf, findingsOf, keyCountOf, type Finding } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';
-import { reasonToKeepCopy } from './copying/last-copy.js';
+import { CopyGuard } from './copying/copy-guard.js';
+import { reasonForFullCopy } from './copying/resumption.js';
+import { asMigrationError } from './errors.js';
 import type { Shards, Side } from './side.js';
+import { TargetState } from './target/state.js';
 
 export interface SideDescription {
   readonly topology: Side['access']['mode'];
@@ -21,18 +24,44 @@ export interface CheckReport {
   readonly findings: readonly Finding[];
 }
 
-/** @param sampleSize how many keys to examine for their types and names @throws MigrationError */
-export async function check(context: MigrationContext, sampleSize: number): Promise<CheckReport> {
-  const facts = await retrying(context, () => readFacts(context, sampleSize));
+export interface CheckOptions {
+  /** How many keys to examine for their types and names. */
+  readonly sampleSize: number;
+  /** The next step makes a full copy even if the streams could continue. */
+  readonly copiesAll?: boolean;
+  readonly replacesCopy?: boolean;
+}
+
+/** @throws MigrationError */
+export async function check(context: MigrationContext, options: CheckOptions): Promise<CheckReport> {
+  const facts = await retrying(context, () => readFacts(context, options.sampleSize));
   const { shards, keyCount } = facts.target.state;
   const findings = findingsOf(facts);
-  const text = await retrying(context, () => reasonToKeepCopy(context.source, facts.target.state));
+  const text = await retrying(context, () => targetProblem(context, options));
   if (text !== null) findings.unshift({ severity: 'blocker', code: 'target', text });
   return {
     source: { ...describe(context.source, facts.shards, keyCountOf(facts)), memoryBytes: dataBytesOf(facts) },
     target: describe(context.target, shards, keyCount),
     findings,
   };
+}
+
+/** Why `follow` or `copy` would leave the target as it is; null if they would not. */
+async function targetProblem(context: MigrationContext, options: CheckOptions): Promise<string | null> {
+  const [state, shards] = await Promise.all([TargetState.read(context.target), context.source.shards()]);
+  const guard = new CopyGuard(context, options.replacesCopy === true);
+  try {
+    await guard.admit(state, shards);
+    const needsCopy = options.copiesAll === true || reasonForFullCopy(state, shards) !== null;
+    if (!needsCopy || shards.openSlot !== null) return null;
+    await guard.expectReplaceable(state, shards);
+    await guard.keepsFormer(state);
+    return null;
+  } catch (thrown) {
+    const error = asMigrationError(thrown);
+    if (error.code !== 'REFUSED') throw error;
+    return error.message;
+  }
 }
 
 function describe({ access }: Side, { masters }: Shards, keys: number): SideDescription {

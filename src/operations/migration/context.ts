@@ -5,7 +5,6 @@ import { asMigrationError } from './errors.js';
 import type { Side } from './side.js';
 
 export const RETRY_PAUSE_MS = 250;
-export const ID_LENGTH = 16;
 
 export type MigrationEvent =
   | { readonly event: 'notice' | 'warning'; readonly text: string }

@@ -3,15 +3,17 @@
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
+import { ID_LENGTH } from '../../instance/migration/record.js';
 import { memoryProblem } from './checking/capacity.js';
-import { ID_LENGTH, retrying, type MigrationContext } from './context.js';
-import { protectCopy } from './copying/last-copy.js';
-import { reasonForFullCopy, sharesHistory } from './copying/resumption.js';
+import { retrying, type MigrationContext } from './context.js';
+import { CopyGuard } from './copying/copy-guard.js';
+import { reasonForFullCopy } from './copying/resumption.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
   expectFenceable,
-  expectRecordedSource,
+  expectNoForeignFence,
   NO_FENCE,
+  refuseForeignFence,
   setFence,
   undoCutover,
   UNDOING,
@@ -19,17 +21,26 @@ import {
   type FenceReport,
 } from './fencing.js';
 import { MigrationFollower } from './follow.js';
+import { SourceIdentity } from './identity.js';
+import { prepareWithoutSource } from './lost-source.js';
 import { writeCounters } from './scan-copy.js';
-import { isFenced } from './source/fence.js';
+import { Census, expectNoKeysWithoutSlots } from './source/census.js';
+import { hasOwnFence, isFenced } from './source/fence.js';
 import type { Inventory } from './source/inventory.js';
 import { copyAccess } from './target/access-copy.js';
 import { catchUp } from './target/catch-up.js';
-import { TargetState } from './target/state.js';
-import { verify, type KeyName } from './verify.js';
+import { fallbackRecords } from './target/retention.js';
+import { isCompleteCopy, TargetState } from './target/state.js';
+import { verify, verifyKeys, type KeyName } from './verify.js';
+import { CountCheck } from './verifying/counts.js';
 import { expectEqual } from './verifying/differences.js';
 
 /** The source is only fenced when the target catches up this quickly, because writes pause for about as long. */
 const LAG_LIMIT_MS = 500;
+
+const START_AGAIN = 'If the source is right, delete the copy with `vedette migrate abort`, and start again.';
+const COPY_AGAIN = 'Stop the writers, and run `vedette migrate copy` again.';
+const INCOMPLETE_SCAN = 'The copy by SCAN is not complete. Run `vedette migrate copy` again.';
 
 export interface CutoverOptions extends FenceOptions {
   readonly verifies: boolean;
@@ -48,6 +59,7 @@ export class Cutover {
   private following: Promise<unknown> | null = null;
   private followerError: MigrationError | null = null;
   private fencedAtMs: number | null = null;
+  private mayBeFenced = false;
   private report = NO_FENCE;
   /** Without a fence, a change of the source's write counters reveals a forgotten writer. */
   private counters: string | null = null;
@@ -67,11 +79,11 @@ export class Cutover {
       const { phase, operation } = state.first;
       if (phase === undefined)
         refuse('The target has no migration. Start one with `vedette migrate follow`.');
-      if (phase === 'rolled-back')
+      if (this.options.isSourceLost) await retrying(context, () => this.openWithoutSource());
+      else if (phase === 'rolled-back')
         refuse('The migration was rolled back. To start again, use `vedette migrate abort`.');
-      if (phase === 'releasing' || operation === UNDOING)
+      else if (phase === 'releasing' || operation === UNDOING)
         refuse('A rollback is incomplete. Run `vedette migrate rollback` again.');
-      if (this.options.isSourceLost) await this.openWithoutSource(state);
       else if (phase === 'importing') await this.cutOver(state);
       else await retrying(context, () => this.repeat());
       const sinceMs = operation === undefined ? this.fencedAtMs : null;
@@ -87,39 +99,54 @@ export class Cutover {
 
   private async cutOver({ first }: TargetState): Promise<void> {
     const { context } = this;
-    let mayBeFenced = first.operation !== undefined;
+    this.mayBeFenced = first.operation !== undefined;
+    // An undo must not reach another source.
+    const inventory = await retrying(context, async () =>
+      this.identify(await TargetState.read(context.target)),
+    );
     try {
-      const inventory = await retrying(context, () => this.prepare());
+      await retrying(context, () => this.prepare(inventory));
+      if (this.options.verifies && first.scanned === undefined)
+        await retrying(context, () => this.awaitWrites());
       const verification = this.options.verifies ? await verify(context) : null;
-      if (verification !== null) expectEqual(verification);
+      if (verification !== null)
+        expectEqual(verification, first.scanned === undefined ? START_AGAIN : COPY_AGAIN);
+      // Users and settings may have changed during the verification, so they come after it.
+      const gaps = await retrying(context, async () =>
+        copyAccess(context, await TargetState.read(context.target)),
+      );
+      for (const text of gaps) context.onEvent({ event: 'warning', text });
       await retrying(context, () => this.awaitShortLag());
-      mayBeFenced = true;
       await retrying(context, () => this.commit(inventory, verification?.changing ?? [], first.operation));
     } catch (thrown) {
-      if (!mayBeFenced) throw thrown;
+      if (!this.mayBeFenced) throw thrown;
       const { code, message } = asMigrationError(thrown);
       throw new MigrationError(code, `${message}\n${await this.undo()}`);
     }
   }
 
-  private async prepare(): Promise<Inventory> {
+  private async identify(state: TargetState): Promise<Inventory> {
+    const { source, onEvent } = this.context;
+    const inventory = await source.inventory();
+    await new SourceIdentity(source, state).expect(await source.shards(), inventory);
+    if (!this.options.areWritersStopped)
+      for (const text of inventory.remarks) onEvent({ event: 'warning', text });
+    return inventory;
+  }
+
+  private async prepare(earlier: Inventory): Promise<void> {
     const { context, options } = this;
     const state = await TargetState.read(context.target);
-    const { scanned, operation } = state.first;
-    const inventory = await context.source.inventory();
-    const shards = await context.source.shards();
-    if (scanned !== undefined || !sharesHistory(state, shards))
-      expectRecordedSource(context, state.first, inventory);
-    if (scanned === undefined) expectCompleteCopy(state);
-    else if (!options.areWritersStopped)
+    const inventory = await this.refreshed(earlier, state);
+    const openSlot = new Census(inventory).openSlotProblem();
+    if (openSlot !== null) unavailable(openSlot);
+    await expectNoKeysWithoutSlots(context.source, inventory.servers[0]);
+    expectCompleteCopy(state);
+    if (state.first.scanned !== undefined && !options.areWritersStopped)
       refuse('A copy by SCAN receives no later writes. Keep the writers stopped, and add --writers-stopped.');
+    if (state.first.scanned !== undefined && state.hasRetainedKeys) refuse(INCOMPLETE_SCAN);
     if (options.areWritersStopped) this.counters = await writeCounters(context.source);
-    else expectFenceable(inventory, options);
-    if (operation === undefined && isFenced(inventory.servers[0]))
-      refuse('Another migration has fenced the source, so its target may have later writes.');
-    await copyAccess(context, state);
     await this.expectCapacity(state);
-    return inventory;
   }
 
   private async awaitShortLag(): Promise<void> {
@@ -142,20 +169,25 @@ export class Cutover {
     const before = await TargetState.read(context.target);
     if (before.first.phase === 'complete') return await before.open();
     this.expectOwnTurn(before, interrupted);
+    const present = await this.refreshed(inventory, before);
+    expectNoOpenSlot(present);
+    this.mayBeFenced = true;
     if (options.areWritersStopped) await before.update(0, { operation });
     else {
-      const present = await this.fenceable(inventory);
       this.fencedAtMs ??= context.platform.clock.monotonicMs();
       this.report = await setFence(context, before, present, { operation });
     }
-    const state =
-      before.first.scanned === undefined ? await this.awaitWrites() : await this.confirmScan(before);
-    if (changing.length > 0) expectEqual(await verify(context, changing));
+    const isFollowed = before.first.scanned === undefined;
+    const state = isFollowed ? await this.awaitWrites() : await this.confirmScan(before);
+    if (changing.length > 0) expectEqual(await verifyKeys(context, changing), START_AGAIN);
     await this.expectCapacity(state);
-    if (!options.areWritersStopped && !(await this.fenceable(inventory)).servers.every(isFenced))
+    const last = await this.refreshed(present, state);
+    expectNoOpenSlot(last);
+    if (!options.areWritersStopped && !last.servers.every(isFenced))
       unavailable('A server of the source has restarted or joined without the fence.');
+    await new CountCheck(context, new Census(last), isFollowed).expectNoShortfall();
     if (options.areWritersStopped && this.counters !== (await writeCounters(context.source)))
-      refuse('A client still writes to the source.');
+      refuse('A client still writes to the source. Stop it, and run the cutover again.');
     this.expectOwnTurn(state, operation);
     await state.open();
   }
@@ -166,15 +198,17 @@ export class Cutover {
     const state = await TargetState.read(context.target);
     const { phase } = state.first;
     if (phase !== 'complete' && phase !== 'exporting') throw conflict();
+    // Without a fence to restore the source need not answer any more.
+    const needsSource = !options.areWritersStopped || context.source.name !== state.first.source;
+    const inventory = needsSource ? await this.identify(state) : null;
     if (phase === 'exporting')
       context.onEvent({
         event: 'warning',
         text: "Cancelling a rollback. The source's data may be incomplete or empty, so do not read from it.",
       });
-    if (!options.areWritersStopped) {
-      const inventory = await context.source.inventory();
-      expectRecordedSource(context, state.first, inventory);
-      expectFenceable(inventory, options);
+    if (inventory !== null && !options.areWritersStopped) {
+      expectNoForeignFence(inventory, state.first);
+      expectFenceable(context, inventory, options);
       for (const { name } of inventory.servers.filter((server) => !isFenced(server)))
         context.onEvent({
           event: 'warning',
@@ -185,27 +219,20 @@ export class Cutover {
     await state.open();
   }
 
-  private async openWithoutSource(state: TargetState): Promise<void> {
-    const { access, servers } = this.context.source;
-    for (const seed of access.seeds) {
-      const answers = await servers.pipeline(seed, [['PING']]).then(
-        () => true,
-        (error: unknown) => asMigrationError(error).code !== 'UNAVAILABLE',
-      );
-      if (answers)
-        refuse(
-          `${formatAddress(seed)} still answers. --source-lost needs all servers and sentinels of the source stopped.`,
-        );
-    }
-    if (state.first.phase === 'importing') expectCompleteCopy(state);
+  private async openWithoutSource(): Promise<void> {
+    const state = await prepareWithoutSource(this.context, this.options);
     await this.expectCapacity(state);
     await state.open();
   }
 
-  private async fenceable(earlier: Inventory): Promise<Inventory> {
-    const { servers, unreachable } = await this.context.source.inventory(earlier);
-    const inventory = { servers, unreachable: [...earlier.unreachable, ...unreachable] };
-    expectFenceable(inventory, this.options);
+  /** Reads the servers again. Refuses if they cannot get this migration's fence. */
+  private async refreshed(earlier: Inventory, { first }: TargetState): Promise<Inventory> {
+    const inventory = await this.context.source.inventory(earlier);
+    const [master] = inventory.servers;
+    expectNoForeignFence(inventory, first);
+    if (first.operation === undefined && isFenced(master) && !hasOwnFence(master, first))
+      refuseForeignFence(master.name);
+    if (!this.options.areWritersStopped) expectFenceable(this.context, inventory, this.options);
     return inventory;
   }
 
@@ -215,12 +242,15 @@ export class Cutover {
     if (outcome === 'reached') return state;
     if (this.followerError !== null) throw this.followerError;
     expectCompleteCopy(state);
-    if (outcome === 'lagging') refuse('The target does not catch up with the source.');
-    await protectCopy(context.source, state);
-    const reason = reasonForFullCopy(state, await context.source.shards());
-    if (reason !== null)
+    if (outcome === 'lagging')
+      refuse('The target does not catch up with the source. Try again under a lighter load.');
+    const shards = await context.source.shards();
+    const reason = reasonForFullCopy(state, shards);
+    if (reason !== null) {
+      await new CopyGuard(context, false).expectReplaceable(state, shards);
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
-    this.following ??= new MigrationFollower(context, false)
+    }
+    this.following ??= new MigrationFollower(context, { mayCopy: false })
       .run(this.ending.signal)
       .catch((error: unknown) => (this.followerError = asMigrationError(error)));
     return unavailable('The target does not receive the last writes.');
@@ -228,7 +258,7 @@ export class Cutover {
 
   private async confirmScan(state: TargetState): Promise<TargetState> {
     if (state.first.scanned !== (await writeCounters(this.context.source)))
-      expectEqual(await verify(this.context));
+      expectEqual(await verify(this.context), COPY_AGAIN);
     return state;
   }
 
@@ -263,14 +293,29 @@ export class Cutover {
 }
 
 function expectCompleteCopy(state: TargetState): void {
-  if (state.failure !== undefined) refuse(`The migration has failed: ${state.failure}`);
-  const streams = Array.from({ length: Number(state.first.streams ?? 1) }, (_, stream) =>
-    state.positionsOf(stream),
+  const { failure, records, first } = state;
+  if (failure !== undefined)
+    refuse(`The migration has failed: ${failure}. Fix that, and run \`vedette migrate follow\` again.`);
+  if (isCompleteCopy(records)) return;
+  // Release 0.5.0 did not record the end of a scan. The cutover then verifies the copy.
+  if (first.scanned !== undefined && first.id === undefined) return;
+  const advice =
+    first.scanned === undefined
+      ? 'The full copy is not complete. Wait until `vedette migrate follow` says "Following".'
+      : INCOMPLETE_SCAN;
+  refuse(
+    isCompleteCopy(fallbackRecords(state))
+      ? `${advice} If the source is gone, --source-lost opens the former copy.`
+      : advice,
   );
-  if (streams.includes(null))
-    refuse('The full copy is not complete. Wait until `vedette migrate follow` says "Following".');
+}
+
+/** Is not retried, because a fenced source cannot finish the move. */
+function expectNoOpenSlot(inventory: Inventory): void {
+  const problem = new Census(inventory).openSlotProblem();
+  if (problem !== null) refuse(problem);
 }
 
 function conflict(): MigrationError {
-  return new MigrationError('CONFLICT', 'Another cutover or rollback has intervened.');
+  return new MigrationError('CONFLICT', 'Another cutover or rollback has intervened. Run the step again.');
 }

@@ -1,26 +1,22 @@
 /** Sets and removes the source's fence for a cutover or a rollback. The target stores what is needed to undo it. */
-import * as v from 'valibot';
-import { parseJson } from '../../base/platform/json-shapes.js';
 import { formatAddress } from '../../client/address.js';
 import type { MigrationRecord } from '../../instance/migration/record.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
 import {
   fence,
+  formerIn,
   formerSettingsOf,
+  hasForeignFence,
   isFenced,
   saveSettings,
   unfence,
-  type FormerSettings,
 } from './source/fence.js';
 import { describeProblems, type Inventory, type ServerProblem } from './source/inventory.js';
-import { parseTopology } from './source/topology.js';
 import { TargetState } from './target/state.js';
 
 /** In place of the id of an operation: the fence of an uncommitted cutover is being removed, so no cutover may rely on it. */
 export const UNDOING = 'undoing';
-
-const formerShape = v.record(v.string(), v.strictTuple([v.string(), v.string()]));
 
 export interface FenceOptions {
   /** The operator has stopped the source's writers, so it gets no fence. */
@@ -33,11 +29,14 @@ export interface FenceReport {
   /** A restart removes the fence of these servers, because they cannot rewrite their configuration files. */
   readonly unsaved: readonly string[];
   readonly unreachable: readonly string[];
+  /** Only `vedette serve` establishes this. Other servers show neither their included files nor their command lines. */
+  readonly survivesRestart: boolean;
 }
 
-export const NO_FENCE: FenceReport = { fenced: [], unsaved: [], unreachable: [] };
+export const NO_FENCE: FenceReport = { fenced: [], unsaved: [], unreachable: [], survivesRestart: false };
 
 export function expectFenceable(
+  { source }: MigrationContext,
   { servers, unreachable }: Inventory,
   { ignoresUnreachable }: FenceOptions,
 ): void {
@@ -46,24 +45,26 @@ export function expectFenceable(
     refuse(
       `${refusing.name} refuses CONFIG, so it cannot be fenced. Stop the writers, and add --writers-stopped.`,
     );
-  if (unreachable.length === 0 || ignoresUnreachable) return;
+  if (ignoresUnreachable) return;
+  if (source.hints.gap !== undefined)
+    refuse(
+      'The fence could miss a replica, because the sentinels cannot be asked. Give the address and the password of a sentinel, or make sure that no other replica exists and add --ignore-unreachable.',
+    );
+  if (unreachable.length === 0) return;
   refuse(
-    `${describeProblems(unreachable)} cannot be fenced, and could accept writes later. Bring it back, or stop it for good and add --ignore-unreachable.`,
+    `${describeProblems(unreachable)} cannot be fenced, and could accept writes later. Make it reachable, add its real address to --from, or stop it for good and add --ignore-unreachable.`,
   );
 }
 
-export function expectRecordedSource(
-  { source }: MigrationContext,
-  record: MigrationRecord,
-  { servers }: Inventory,
-): void {
-  const known = [
-    record.source,
-    ...Object.keys(formerIn(record)),
-    ...(parseTopology(record.topology)?.seeds.map(formatAddress) ?? []),
-  ];
-  if ([source.name, ...servers.map(({ name }) => name)].some((name) => known.includes(name))) return;
-  refuse(`The source of this migration is ${record.source}, not ${source.name}.`);
+export function expectNoForeignFence({ servers }: Inventory, record: MigrationRecord): void {
+  const foreign = servers.find((server) => hasForeignFence(server, record));
+  if (foreign !== undefined) refuseForeignFence(foreign.name);
+}
+
+export function refuseForeignFence(name: string): never {
+  refuse(
+    `Another migration has fenced ${name}, so its target may have later writes. Give that target in --to; its \`vedette migrate rollback\` removes the fence.`,
+  );
 }
 
 /** @param changes are stored together with the former settings, before any server is fenced */
@@ -77,7 +78,7 @@ export async function setFence(
     former: JSON.stringify({ ...formerIn(state.first), ...formerSettingsOf(servers) }),
     ...changes,
   });
-  const failures = await source.run(fence(servers));
+  const failures = await source.run(fence(servers, state.first));
   if (failures.length > 0) {
     const text = `${describeProblems(failures)} cannot be fenced.`;
     if (failures.some(({ reason }) => /^(ERR|NOPERM) /.test(reason)))
@@ -89,14 +90,15 @@ export async function setFence(
     fenced: servers.map(({ name }) => name),
     unsaved: namesOf(unsaved),
     unreachable: namesOf(unreachable),
+    survivesRestart: servers.every(({ isServed }) => isServed),
   };
 }
 
-export async function removeFence(
-  { source, onEvent }: MigrationContext,
-  record: MigrationRecord,
-): Promise<void> {
-  const { servers } = await source.inventory();
+export async function removeFence({ source, onEvent }: MigrationContext, state: TargetState): Promise<void> {
+  const record = state.first;
+  await state.awaitReplicas();
+  const all = (await source.inventory()).servers;
+  const servers = all.filter((server) => !hasForeignFence(server, record));
   const former = formerIn(record);
   const failures = await source.run(unfence(servers.filter(isFenced), former));
   if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
@@ -106,7 +108,7 @@ export async function removeFence(
   );
   const unsaved = namesOf(await source.run(saveSettings(changed)));
   const absent = Object.keys(former).filter(
-    (name) => !servers.some((server) => server.name === name || server.isServed),
+    (name) => !all.some((server) => server.name === name || server.isServed),
   );
   for (const name of [...unsaved, ...absent]) {
     const text = `${name} may still have the fence in its configuration. Check that its min-replicas-to-write is ${former[name]?.[0] ?? 0}.`;
@@ -124,14 +126,10 @@ export function undoCutover(context: MigrationContext, operation: string): Promi
     if (state.first.phase !== 'importing' || ![operation, UNDOING, undefined].includes(state.first.operation))
       return false;
     await state.update(0, { operation: UNDOING });
-    await removeFence(context, state.first);
+    await removeFence(context, state);
     await state.update(0, { operation: '' });
     return true;
   });
-}
-
-function formerIn({ former = '' }: MigrationRecord): FormerSettings {
-  return parseJson(former, formerShape) ?? {};
 }
 
 function namesOf(problems: readonly ServerProblem[]): string[] {

@@ -5,15 +5,17 @@
 import { delay } from '../../base/platform/delay.js';
 import { formatAddress, sameAddress } from '../../client/address.js';
 import { currentReplica } from '../backup/taking/replica-choice.js';
-import type { ServerState } from '../backup/taking/server-state.js';
+import { isNode, type ServerState } from '../backup/taking/server-state.js';
 import { RETRY_PAUSE_MS, retrying, type MigrationContext } from './context.js';
-import { protectCopy } from './copying/last-copy.js';
+import { CopyGuard } from './copying/copy-guard.js';
 import { hasBacklogFor, reasonForFullCopy } from './copying/resumption.js';
 import { ShardCopier, type Route } from './copying/shard-copier.js';
 import { SourceFeed } from './copying/source-feed.js';
 import { CopyOutdated } from './copying/stream-router.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
+import { SourceIdentity } from './identity.js';
 import type { Shards } from './side.js';
+import { expectNoKeysWithoutSlots } from './source/census.js';
 import { copyAccess } from './target/access-copy.js';
 import { BatchLink } from './target/batch-link.js';
 import { ImportClaim } from './target/import-claim.js';
@@ -22,12 +24,21 @@ import { TargetState, type StreamPosition } from './target/state.js';
 const POLL_MS = 500;
 /** A replica that lags for this long is replaced by its master. */
 const REPLICA_LAG_LIMIT_MS = 10_000;
-const LONGEST_PAUSE_MS = 30_000;
+const MAX_PAUSE_MS = 30_000;
 
 export type FollowEnd = 'cutover' | 'stopped';
 
+export interface FollowOptions {
+  /** False: only the streams may continue. */
+  readonly mayCopy?: boolean;
+  /** The operator consents to replacing a copy whose data the source may lack. */
+  readonly replacesCopy?: boolean;
+}
+
 export class MigrationFollower {
   private readonly claim: ImportClaim;
+  private readonly guard: CopyGuard;
+  private readonly mayCopy: boolean;
   private readonly progress = { keys: 0, bytes: 0, totalKeys: 0 };
   /** Why the next attempt must copy everything, although the positions are valid. */
   private outdatedReason: string | null = null;
@@ -36,12 +47,13 @@ export class MigrationFollower {
   private fullCopies = 0;
   private lastWarning = '';
 
-  /** @param mayCopy false: only the streams may continue */
   constructor(
     private readonly context: MigrationContext,
-    private readonly mayCopy = true,
+    { mayCopy = true, replacesCopy = false }: FollowOptions = {},
   ) {
     this.claim = new ImportClaim(context);
+    this.guard = new CopyGuard(context, replacesCopy);
+    this.mayCopy = mayCopy;
   }
 
   /** @throws MigrationError */
@@ -61,11 +73,7 @@ export class MigrationFollower {
         if (error.code !== 'UNAVAILABLE' && error.code !== 'CONFLICT') throw error;
         if (error instanceof CopyOutdated) this.outdatedReason = error.message;
         else if (error.code === 'UNAVAILABLE') this.warn(error);
-        await delay(
-          platform.timers,
-          Math.min(RETRY_PAUSE_MS * 2 ** this.fullCopies, LONGEST_PAUSE_MS),
-          signal,
-        );
+        await delay(platform.timers, Math.min(RETRY_PAUSE_MS * 2 ** this.fullCopies, MAX_PAUSE_MS), signal);
       }
     }
     return 'stopped';
@@ -73,17 +81,10 @@ export class MigrationFollower {
 
   private async attempt(unclaimed: TargetState, signal: AbortSignal): Promise<void> {
     const { source, target } = this.context;
-    await protectCopy(source, unclaimed);
-    const state = await this.claim.take(unclaimed);
-    // The source is read after the claim, so that no stored position is newer than its offsets.
-    const shards = await source.shards();
-    if (shards.movesSlots || state.shards.movesSlots) unavailable('slots are moving');
-    if (shards.masters.some(isShuttingDown)) unavailable('the source is shutting down');
-    const reason = this.outdatedReason ?? reasonForFullCopy(state, shards);
-    if (reason !== null) await this.beginCopy(state, shards, reason);
+    const { state, shards } = await this.prepare(unclaimed);
     const links: BatchLink[] = [];
     const copiers: ShardCopier[] = [];
-    const route = { source: shards, target: state.shards, links };
+    const route = { sourceSide: source, source: shards, target: state.shards, links };
     const ending = new AbortController();
     const end = (): void => ending.abort();
     signal.addEventListener('abort', end);
@@ -93,7 +94,10 @@ export class MigrationFollower {
       for (const [stream, master] of shards.masters.entries())
         copiers.push(new ShardCopier(route, stream, await this.openFeed(master, state.positionsOf(stream))));
       if (!signal.aborted)
-        await Promise.race([this.transfer(state, copiers), this.watch(route, copiers, ending.signal)]);
+        await Promise.race([
+          this.transfer(state, shards, copiers),
+          this.watch(route, copiers, ending.signal),
+        ]);
     } finally {
       signal.removeEventListener('abort', end);
       end();
@@ -102,20 +106,41 @@ export class MigrationFollower {
     }
   }
 
-  private async beginCopy(state: TargetState, shards: Shards, reason: string): Promise<void> {
-    const { context } = this;
+  /** Claims the target, and leaves it with positions from which the streams can continue, or with room for a new full copy. */
+  private async prepare(unclaimed: TargetState): Promise<{ state: TargetState; shards: Shards }> {
+    const { context, claim, guard } = this;
+    const { source } = context;
+    const first = await source.shards();
+    await guard.admit(unclaimed, first);
+    const state = await claim.take(unclaimed, new SourceIdentity(source, unclaimed).fieldsFor(first, false));
+    // The source is read after the claim, so that no stored position is newer than its offsets.
+    const shards = await source.shards();
+    const match = await guard.admit(state, shards);
+    const openSlot = shards.openSlot ?? state.shards.openSlot;
+    if (openSlot !== null) unavailable(openSlot);
+    if (isNode(shards.masters[0])) await expectNoKeysWithoutSlots(source, shards.masters[0]);
+    if (shards.masters.some(isShuttingDown)) unavailable('the source is shutting down');
+    const origin = new SourceIdentity(source, state).fieldsFor(shards, match !== 'other');
+    const reason = this.outdatedReason ?? reasonForFullCopy(state, shards);
+    if (reason === null) {
+      await claim.retentionOf(state).discard();
+      await state.inOrder((shard) => state.update(shard, origin, claim.conditions));
+      return { state, shards };
+    }
     if (!this.mayCopy)
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
     // A loading server has only some of its keys, and refuses this command.
-    for (const { address } of shards.masters) await context.source.servers.call(address, ['PING']);
-    await protectCopy(context.source, state);
+    for (const { address } of shards.masters) await source.servers.call(address, ['PING']);
+    await guard.expectReplaceable(state, shards);
+    const keepsFormer = await guard.keepsFormer(state);
     if (state.first.copy !== undefined)
       context.onEvent({ event: 'notice', text: `Copying everything again, because ${reason}.` });
     await copyAccess(context, state);
-    await this.claim.beginCopy(state, shards);
+    await claim.beginCopy(state, shards, keepsFormer, origin);
     this.outdatedReason = null;
     this.fullCopies++;
-    Object.assign(this.progress, { keys: 0, bytes: 0, totalKeys: await context.source.keyCount(shards) });
+    Object.assign(this.progress, { keys: 0, bytes: 0, totalKeys: await source.keyCount(shards) });
+    return { state, shards };
   }
 
   /**
@@ -140,21 +165,27 @@ export class MigrationFollower {
     );
   }
 
-  private async transfer(state: TargetState, copiers: readonly ShardCopier[]): Promise<void> {
-    const { platform, onEvent } = this.context;
+  private async transfer(state: TargetState, shards: Shards, copiers: readonly ShardCopier[]): Promise<void> {
+    const { platform, target, onEvent } = this.context;
     const startMs = platform.clock.monotonicMs();
-    let copiedCount = 0;
+    let readyCount = 0;
     const run = async (copier: ShardCopier, stream: number): Promise<never> => {
       const stored = state.positionsOf(stream);
-      const positions = await (stored === null ? copier.copy(this.progress) : copier.resume(stored));
-      const { keys, bytes } = this.progress;
-      if (stored === null && ++copiedCount === copiers.length)
+      const accept = (keys: number): void => this.guard.expectKeys(shards, stream, keys);
+      const positions = await (stored === null ? copier.copy(this.progress, accept) : copier.resume(stored));
+      if (++readyCount < copiers.length) return await copier.follow(positions);
+      this.guard.endConsent();
+      if (stored === null) {
+        if (state.hasRetainedKeys)
+          await this.claim.retentionOf(await TargetState.read(target, state.shards)).discard();
+        const { keys, bytes } = this.progress;
         onEvent({
           event: 'copied',
           keys,
           bytes,
           durationMs: Math.round(platform.clock.monotonicMs() - startMs),
         });
+      }
       return await copier.follow(positions);
     };
     await Promise.all(copiers.map(run));
@@ -174,6 +205,7 @@ export class MigrationFollower {
       const state = await TargetState.read(target).catch((error: unknown) => this.warn(error));
       if (signal.aborted || (state !== null && this.claim.isLost(state))) return;
       if (shards === null || state === null) continue;
+      if (shards.openSlot !== null) unavailable(shards.openSlot);
       if (state.layoutWith(shards) !== state.first.layout) unavailable('slots have moved');
       expectSameMasters(route.target, state.shards);
       expectSameMasters(route.source, shards);
@@ -183,7 +215,8 @@ export class MigrationFollower {
         )
       )
         unavailable('the source is restarting');
-      if (followed.includes(undefined)) {
+      await this.recordReplicas(state, shards);
+      if (followed.includes(undefined) || state.hasRetainedKeys) {
         if (copiers.some(({ position }) => position === null))
           onEvent({ event: 'copying', ...this.progress });
         continue;
@@ -197,6 +230,13 @@ export class MigrationFollower {
       onEvent({ event: 'following', lagBytes: lagBehind(shards).reduce((a, b) => a + b), lagMs });
       if (lagMs > REPLICA_LAG_LIMIT_MS) this.leaveLaggingReplica(shards, copiers);
     }
+  }
+
+  /** A cutover must know a replica that has disconnected meanwhile. After a failure the next poll tries again. */
+  private async recordReplicas(state: TargetState, shards: Shards): Promise<void> {
+    const changes = new SourceIdentity(this.context.source, state).withNewReplicas(shards);
+    if (changes !== null)
+      await state.update(0, changes, this.claim.conditions).catch((error: unknown) => this.warn(error));
   }
 
   /** If this process is the slow one, only the present link may still have the next bytes. */

@@ -2,8 +2,10 @@
 import { keySlot, SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
+import type { NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, keyCountIn, type InfoFields } from '../../client/info.js';
 import { NO_OWNER, ownersOf } from '../../client/slot-owners.js';
+import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
 import { TargetLink } from '../backup/restoring/target-link.js';
 import { findMasters, type Masters, type Source } from '../backup/taking/masters.js';
 import { isNode, type ServerState } from '../backup/taking/server-state.js';
@@ -11,16 +13,18 @@ import type { Servers } from '../backup/taking/servers.js';
 import { unavailable } from './errors.js';
 import { takeInventory, type Inventory } from './source/inventory.js';
 import { runProcedure, type Procedure } from './source/procedure.js';
-import { serversAtSentinels } from './source/topology.js';
+import { confinedPlatform, serversAtSentinels } from './source/topology.js';
 
 export class Shards {
   /** In the order of their first slots, which a failover does not change. */
   readonly masters: readonly ServerState[];
   readonly indexBySlot: Int16Array;
   readonly isCluster: boolean;
-  readonly movesSlots: boolean;
+  /** Describes a slot that is moving between two masters; null if none is. */
+  readonly openSlot: string | null;
 
-  constructor(states: readonly ServerState[]) {
+  /** @param states in a cluster also the masters without slots */
+  constructor(readonly states: readonly ServerState[]) {
     const nodes = states.filter(isNode);
     this.isCluster = nodes.length > 0;
     const owners = this.isCluster ? ownersOf(nodes) : new Int16Array(SLOT_COUNT);
@@ -28,12 +32,25 @@ export class Shards {
     const order = this.isCluster ? [...new Set(owners)] : [0];
     this.masters = order.map((index) => states[index]);
     this.indexBySlot = this.isCluster ? owners.map((index) => order.indexOf(index)) : owners;
-    this.movesSlots = nodes.some(({ myself }) => myself.migrating.size + myself.importing.size > 0);
+    this.openSlot = nodes.map(({ address, myself }) => openSlotAt(address, myself)).find(Boolean) ?? null;
   }
 
   indexOf(key: string): number {
     return this.isCluster ? this.indexBySlot[keySlot(key)] : 0;
   }
+}
+
+export function openSlotAt(address: HostAndPort, { migrating, importing }: NodeView): string | null {
+  const [slot] = [...migrating.keys(), ...importing.keys()];
+  return slot === undefined ? null : `slot ${slot} is moving at ${formatAddress(address)}`;
+}
+
+/** What is known about a side beyond its topology. */
+export interface SideHints {
+  /** Addresses that the operator has given, or that an earlier step has recorded. */
+  readonly remembered?: readonly HostAndPort[];
+  /** Why the side may have servers that cannot be found. */
+  readonly gap?: string;
 }
 
 export class Side {
@@ -45,12 +62,13 @@ export class Side {
     readonly name: string,
     readonly access: Source,
     readonly finder: Masters,
+    readonly hints: SideHints,
   ) {
     this.servers = finder.servers;
   }
 
-  static async open(platform: Platform, name: string, access: Source): Promise<Side> {
-    return new Side(platform, name, access, await findMasters(platform, access));
+  static async open(platform: Platform, name: string, access: Source, hints: SideHints = {}): Promise<Side> {
+    return new Side(platform, name, access, await findMasters(confinedPlatform(platform), access), hints);
   }
 
   async shards(): Promise<Shards> {
@@ -71,12 +89,16 @@ export class Side {
 
   /** Lends a pipeline to each master. */
   async withLinks<Result>(
-    { masters }: Shards,
+    masters: readonly Pick<ServerState, 'address'>[],
     use: (links: readonly TargetLink[]) => Promise<Result>,
   ): Promise<Result> {
     const links: TargetLink[] = [];
     try {
-      for (const { address } of masters) links.push(await TargetLink.open(this.servers, address));
+      for (const { address } of masters) {
+        const link = await TargetLink.open(this.servers, address);
+        links.push(link);
+        link.keepAlive(this.platform.timers);
+      }
       return await use(links);
     } finally {
       for (const link of links) link.close();
@@ -85,21 +107,24 @@ export class Side {
 
   /** @param earlier saves asking the sentinels again, and waiting for the servers that did not answer */
   async inventory(earlier?: Inventory): Promise<Inventory> {
-    const masters = (await this.shards()).masters.map(({ address }) => address);
-    const others =
-      earlier?.servers.map(({ address }) => address) ??
-      (await serversAtSentinels(this.platform, this.access));
+    const shards = await this.shards();
+    // The inventory of `vedette serve` follows no lists, so it needs the masters without slots from here.
+    const isServed = shards.masters[0].info.has(REVISION_SECTION);
+    const masters = [...shards.masters, ...(isServed ? shards.states : [])].map(({ address }) => address);
+    const { listed, remarks } =
+      earlier === undefined
+        ? await serversAtSentinels(this.platform, this.access)
+        : { listed: earlier.servers.map(({ address }) => address), remarks: earlier.remarks };
     const found = await this.run(
-      takeInventory(
-        masters,
-        others,
-        earlier?.unreachable.map(({ address }) => address),
-      ),
+      takeInventory(masters, {
+        listed,
+        remembered: earlier === undefined ? this.hints.remembered : [],
+        failed: earlier?.unreachable,
+      }),
     );
     const missing = found.unreachable.find(({ address }) => masters.includes(address));
-    return missing === undefined
-      ? found
-      : unavailable(`${formatAddress(missing.address)}: ${missing.reason}`);
+    if (missing !== undefined) unavailable(`${formatAddress(missing.address)}: ${missing.reason}`);
+    return { ...found, remarks: [...remarks, ...found.remarks] };
   }
 
   run<Result>(procedure: Procedure<Result>): Promise<Result> {

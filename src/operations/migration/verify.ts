@@ -5,15 +5,20 @@
 import { delay } from '../../base/platform/delay.js';
 import { retrying, type MigrationContext } from './context.js';
 import { unavailable } from './errors.js';
-import { KeyReader, mergedLibraries, type DumpedKey } from './source/key-reading.js';
+import { expectTwoSides, SourceIdentity } from './identity.js';
+import { Census } from './source/census.js';
+import { describeProblems } from './source/inventory.js';
+import { KeyReader, mergedLibraries } from './source/key-reading.js';
+import type { DumpedKey } from './source/value-reader.js';
 import { catchUp } from './target/catch-up.js';
 import { TargetState } from './target/state.js';
 import { differenceOf, type DifferenceKind } from './verifying/comparison.js';
+import { CountCheck } from './verifying/counts.js';
 
 const RECHECKS = 6;
 const RECHECK_PAUSE_MS = 5;
 const RECHECKED_KEYS = 200;
-const MOST_NAMED_DIFFERENCES = 1000;
+const MAX_NAMED_DIFFERENCES = 1000;
 
 /** The key is bytes. */
 export interface KeyName {
@@ -23,7 +28,7 @@ export interface KeyName {
 
 export interface Difference extends KeyName {
   /** With `library` the key is the name of a function library. */
-  readonly kind: DifferenceKind | 'library';
+  readonly kind: DifferenceKind | 'stray' | 'library';
 }
 
 export interface Verification {
@@ -35,12 +40,42 @@ export interface Verification {
   readonly changing: KeyName[];
 }
 
-/** @param only the keys to compare; by default all keys and the functions @throws MigrationError */
-export function verify(context: MigrationContext, only?: readonly KeyName[]): Promise<Verification> {
-  return retrying(context, () =>
-    KeyReader.with(context.source, (source) =>
-      KeyReader.with(context.target, (target) => new Verifier(context, source, target).run(only)),
-    ),
+/** Compares all keys and the functions. @throws MigrationError */
+export function verify(context: MigrationContext): Promise<Verification> {
+  return retrying(context, async () => {
+    const { source, target, onEvent } = context;
+    const [state, shards] = await Promise.all([TargetState.read(target), source.shards()]);
+    const census = await Census.take(context);
+    expectTwoSides(shards, state.shards);
+    if (state.first.phase === undefined) onEvent({ event: 'warning', text: 'The target has no migration.' });
+    else await new SourceIdentity(source, state).expect(shards, census.inventory);
+    if (state.hasRetainedKeys)
+      unavailable('A new full copy is not complete. Run `vedette migrate follow` or `copy`.');
+    if (state.shards.openSlot !== null) unavailable(state.shards.openSlot);
+    if (shards.isCluster && census.inventory.unreachable.length > 0)
+      onEvent({
+        event: 'warning',
+        text: `The keys of ${describeProblems(census.inventory.unreachable)} are not compared.`,
+      });
+    return await withVerifier(context, (verifier) => verifier.compareSides(census), census);
+  });
+}
+
+/** Compares only these keys. @throws MigrationError */
+export function verifyKeys(context: MigrationContext, names: readonly KeyName[]): Promise<Verification> {
+  return retrying(context, () => withVerifier(context, (verifier) => verifier.compareKeys(names)));
+}
+
+function withVerifier(
+  context: MigrationContext,
+  compare: (verifier: Verifier) => Promise<void>,
+  census?: Census,
+): Promise<Verification> {
+  return KeyReader.with(
+    context.source,
+    (source) =>
+      KeyReader.with(context.target, (target) => new Verifier(context, source, target).run(compare)),
+    census?.masters,
   );
 }
 
@@ -58,35 +93,52 @@ class Verifier {
     private readonly target: KeyReader,
   ) {}
 
-  async run(only?: readonly KeyName[]): Promise<Verification> {
+  async run(compare: (verifier: Verifier) => Promise<void>): Promise<Verification> {
     const { first } = await TargetState.read(this.context.target);
     this.isFollowed = first.phase === 'importing' && first.scanned === undefined;
     await this.awaitTarget();
-    if (only === undefined) await this.compareAll();
-    for (const { database, key } of only ?? []) await this.suspect(database, [key]);
-    await this.recheck();
+    await compare(this);
     if ((await TargetState.read(this.context.target)).first.copy !== first.copy)
       unavailable('a new full copy has begun');
     return this.result;
   }
 
+  async compareKeys(names: readonly KeyName[]): Promise<void> {
+    for (const { database, key } of names) await this.suspect(database, [key]);
+    await this.recheck();
+  }
+
+  async compareSides(census: Census): Promise<void> {
+    const { context, result } = this;
+    await this.compareAll();
+    await this.recheck();
+    // A scan misses a key that moves from a master that comes later to one that came earlier.
+    if (!(await Census.take(context)).isSameAs(census))
+      unavailable('the source has changed during the verification');
+    if (result.differenceCount > 0) return;
+    await new CountCheck(context, census, this.isFollowed).expectNoShortfall(() => this.awaitTarget());
+  }
+
   private async compareAll(): Promise<void> {
     const { source, target, result } = this;
-    for await (const { database, keys } of source.pages()) {
+    for await (const { shard, database, keys: held } of source.pages()) {
+      const keys = held.filter((key) => source.shards.indexOf(key) === shard);
+      for (const key of held)
+        if (source.shards.indexOf(key) !== shard) this.report({ database, key, kind: 'stray' });
       const [wanted, found] = await Promise.all([source.dump(database, keys), target.dump(database, keys)]);
       await this.suspect(
         database,
         keys.filter((_, index) => this.compare(wanted[index], found[index]) !== null),
       );
-      result.keys += keys.length;
+      result.keys += held.length;
       this.context.onEvent({ event: 'verifying', keys: result.keys });
     }
     let targetKeys = 0;
     for await (const { database, keys } of target.pages('names')) {
-      const replies = await source.ask(database, keys, 'EXISTS');
+      const exists = await source.has(database, keys);
       await this.suspect(
         database,
-        keys.filter((_, index) => replies[index][0] === '0'),
+        keys.filter((_, index) => !exists[index]),
       );
       targetKeys += keys.length;
       this.context.onEvent({ event: 'verifying', keys: result.keys, targetKeys });
@@ -123,7 +175,7 @@ class Verifier {
     this.suspects.clear();
     const firstDumps = await source.dump(database, keys);
     // Once the list of names is full, the verdict is certain, and only the count is at stake.
-    const rounds = this.result.differenceCount < MOST_NAMED_DIFFERENCES ? RECHECKS : 1;
+    const rounds = this.result.differenceCount < MAX_NAMED_DIFFERENCES ? RECHECKS : 1;
     let open = keys.map((key, index) => ({ key, before: firstDumps[index], hasChanged: false }));
     for (let round = 1; open.length > 0; round++) {
       if (this.isFollowed) await delay(this.context.platform.timers, (round - 1) * RECHECK_PAUSE_MS);
@@ -162,6 +214,6 @@ class Verifier {
   }
 
   private report(difference: Difference): void {
-    if (this.result.differenceCount++ < MOST_NAMED_DIFFERENCES) this.result.differences.push(difference);
+    if (this.result.differenceCount++ < MAX_NAMED_DIFFERENCES) this.result.differences.push(difference);
   }
 }

@@ -8,6 +8,7 @@ import type { Member } from '../../../src/apps/topologies/member.js';
 import type { Engine } from '../../../src/apps/topologies/programs.js';
 import { startSentinelTopology } from '../../../src/apps/topologies/sentinel-topology.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
+import { fieldsOfValue } from '../../../src/client/info.js';
 import { fill } from '../../support/every-type.js';
 import {
   keepWriting,
@@ -101,7 +102,10 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
 
       await sendAll(target, 'DEL bits {1}list', 'SET later 1 EX 9000', 'FUNCTION DELETE shop');
       expect(await step('rollback').exits(1)).toContain('add --yes');
-      await step('rollback', '--yes').killAtChangeOf(callsOf('flushall'));
+      // The fence rejects the probe of FLUSHDB, which changes only the other numbers.
+      const flushes = async (): Promise<string> =>
+        fieldsOfValue((await callsOf('flushdb')()) ?? '').get('calls') ?? '0';
+      await step('rollback', '--yes').killAtChangeOf(flushes);
       expect(await acceptsWrites(target)).toBe(false);
       await step('rollback', '--yes').exits();
       await expectSame([source], [target]);

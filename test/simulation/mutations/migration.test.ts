@@ -24,8 +24,8 @@ const MUTATIONS: Record<string, () => Patch[]> = {
       'inventory',
       (original) =>
         async function (this: Side) {
-          const { servers, unreachable } = await original.call(this);
-          return { servers: servers.filter(({ info }) => info.get('role') === 'master'), unreachable };
+          const { servers, ...rest } = await original.call(this);
+          return { servers: servers.filter(({ info }) => info.get('role') === 'master'), ...rest };
         },
     ),
 };

@@ -6,6 +6,7 @@ import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-w
 import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
 import { startSimulatedService } from '../../simulator/world/simulated-service.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { runVedetteIn } from '../../support/virtual-commands.js';
 
 /** Starts a plain server on a machine, with its files in the folder of a member. */
 function startPlainServer(world: ServedWorld, host: string, ...lines: string[]): void {
@@ -152,7 +153,7 @@ describe('a formation', () => {
     expect([spare('INCR', 'n'), call(world, 'a', 'INCR', 'n')]).toEqual(['NOREPLICAS', 1]);
   });
 
-  test('follows a running server, and has all its writes after the take-over', () => {
+  test('follows a running server, has all its writes after the take-over, and can roll back after a failover', async () => {
     const world = new ServedWorld();
     startPlainServer(world, 'old');
     const old = connect(world, 'old');
@@ -170,6 +171,9 @@ describe('a formation', () => {
     world.start('a');
     untilReady(world, THREE.members);
     expect(call(world, 'a', 'INCR', 'n')).toBe(4);
+    const args = ['migrate', 'rollback', '--from', 'old', '--to', `redis://:${PASSWORD}@a`, '--yes'];
+    const { status, output } = await runVedetteIn(world.virtualWorld, args);
+    expect([status, old('INCR', 'n')], output).toEqual([0, 5]);
   });
 });
 

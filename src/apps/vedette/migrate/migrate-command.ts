@@ -31,6 +31,8 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly writersStopped?: true;
   readonly ignoreUnreachable?: true;
   readonly sourceLost?: true;
+  readonly replaceCopy?: true;
+  readonly replaceSource?: true;
   readonly verify?: true;
   readonly yes?: true;
 }
@@ -38,7 +40,11 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
 const WRITERS_STOPPED = ['--writers-stopped', 'all writers are stopped, so do not fence the source'] as const;
 const IGNORE_UNREACHABLE = [
   '--ignore-unreachable',
-  'treat unreachable source servers as permanently stopped',
+  'treat source servers that cannot be reached or identified as permanently stopped',
+] as const;
+const REPLACE_COPY = [
+  '--replace-copy',
+  "replace the target's copy, although the source is another one or has far fewer keys",
 ] as const;
 
 export function addMigrateCommands(
@@ -82,10 +88,10 @@ export function addMigrateCommands(
     countFrom(0),
     100_000,
   );
-  add('follow', 'copy the data, then replicate new writes until the cutover');
-  add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC').requiredOption(
-    ...WRITERS_STOPPED,
-  );
+  add('follow', 'copy the data, then replicate new writes until the cutover').option(...REPLACE_COPY);
+  add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC')
+    .requiredOption(...WRITERS_STOPPED)
+    .option(...REPLACE_COPY);
   add('verify', 'compare the keys, values, expiry times and functions of both sides');
   add('cutover', 'fence the source, wait for its last write, and open the target')
     .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
@@ -99,6 +105,10 @@ export function addMigrateCommands(
     );
   add('rollback', "undo a cutover: copy the target's data to the source, and remove the fence")
     .option('--yes', "replace the source's data without asking")
+    .option(
+      '--replace-source',
+      "replace them even without evidence that the target's data have succeeded them",
+    )
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE);
   add('abort', 'delete the copy before a cutover or after a rollback, and open the empty target').option(

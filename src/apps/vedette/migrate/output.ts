@@ -13,7 +13,7 @@ import { wrap } from '../wrap.js';
 const JSON_INTERVAL_MS = 400;
 /** A terminal also shows the latest progress in its last line. */
 const TEXT_INTERVAL_MS = 10_000;
-const MOST_SHOWN_KEYS = 20;
+const MAX_SHOWN_KEYS = 20;
 const TOPOLOGIES = { server: 'server', sentinel: 'group', cluster: 'cluster' } as const;
 
 export function eventPrinter({ clock }: Platform, screen: Screen): (event: MigrationEvent) => void {
@@ -70,12 +70,12 @@ export function findingLine({ severity, text }: Finding): string {
 }
 
 export function verificationLines({ keys, differenceCount, differences, changing }: Verification): string[] {
-  const lines = differences.slice(0, MOST_SHOWN_KEYS).map((each) => `  ${describeDifference(each)}`);
+  const lines = differences.slice(0, MAX_SHOWN_KEYS).map((each) => `  ${describeDifference(each)}`);
   if (differenceCount > lines.length)
     lines.push(`  and ${differenceCount - lines.length} more; --json names the first ${differences.length}`);
   if (changing.length > 0)
     lines.push(
-      `${counted(changing.length, 'key')} changed too often to be compared: ${listed(changing.map(describeKey), MOST_SHOWN_KEYS)}.`,
+      `${counted(changing.length, 'key')} changed too often to be compared: ${listed(changing.map(describeKey), MAX_SHOWN_KEYS)}.`,
       '`vedette migrate cutover --verify` compares them while writes pause.',
     );
   return [
@@ -84,10 +84,19 @@ export function verificationLines({ keys, differenceCount, differences, changing
   ];
 }
 
-export function cutoverLines({ fenced, unsaved, unreachable, pauseMs }: CutoverResult): string[] {
+export function cutoverLines({
+  fenced,
+  unsaved,
+  unreachable,
+  survivesRestart,
+  pauseMs,
+}: CutoverResult): string[] {
+  const saved = survivesRestart
+    ? 'The fence is saved in the configuration, and survives a restart.'
+    : 'The fence is saved with CONFIG REWRITE. At a restart, an included or generated file or a command-line option can override it.';
   const restart =
     unsaved.length === 0
-      ? 'The fence is saved in the configuration, and survives a restart.'
+      ? saved
       : `Warning: a restart removes the fence of ${unsaved.join(', ')}, where CONFIG REWRITE has failed.`;
   return [
     ...(fenced.length === 0

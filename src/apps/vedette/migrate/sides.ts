@@ -1,16 +1,19 @@
 /** Connects to the source and the target that the flags name. Neither side ever gets the other's password. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { formatAddress, parseAddress, type HostAndPort } from '../../../client/address.js';
+import { formatAddress, parseAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { credentialsFromText } from '../../../client/credentials.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { MigrationRecord } from '../../../instance/migration/record.js';
 import { MASTER_NAME } from '../../../member/components/configuration.js';
 import { nameAt } from '../../../member/model/member-list.js';
 import { asMigrationError, refuse } from '../../../operations/migration/errors.js';
+import { recordedAddresses } from '../../../operations/migration/identity.js';
 import { Side } from '../../../operations/migration/side.js';
 import {
   detectTopology,
   parseTopology,
+  redetect,
+  sentinelsAmong,
   type Detection,
   type Topology,
 } from '../../../operations/migration/source/topology.js';
@@ -24,7 +27,7 @@ import { platformFor, type TlsFlags } from '../tls-flags.js';
 import type { MigrateFlags } from './migrate-command.js';
 
 type SideFlags = LoginFlags & TlsFlags & Pick<MigrateFlags, 'timeout' | 'name'>;
-type Warn = Detection['onWarning'];
+type Warn = (text: string) => void;
 
 export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: Warn): Promise<Side> {
   const given = givenAddresses(flags.to);
@@ -79,7 +82,6 @@ export function openSource(
   return openSide(platform, given, own, record, onWarning);
 }
 
-/** @param record its topology is used for the same address, whose own server may have failed since */
 async function openSide(
   plain: Platform,
   given: readonly GivenAddress[],
@@ -107,20 +109,38 @@ async function openSide(
   const detection: Detection = {
     platform,
     login,
-    onWarning,
     askMembers: (address, info) => askMembers(plain, flags, address, info),
   };
-  const topology =
-    (record.source === name ? parseTopology(record.topology) : null) ??
-    (await detectAtAny(detection, addresses));
-  return await Side.open(platform, name, { ...login, ...topology });
+  const recorded = record.source === name ? parseTopology(record.topology) : null;
+  const detect = (): Promise<Topology> => detectAtAny(detection, addresses);
+  const { gap, ...topology } = await (recorded === null ? detect() : redetect(detection, recorded, detect));
+  if (gap !== undefined) onWarning(gap);
+  const others = addresses.filter((each) => !topology.seeds.some((seed) => sameAddress(seed, each)));
+  const sentinels =
+    topology.mode === 'sentinel' && addresses.length > 1 ? await sentinelsAmong(detection, others) : [];
+  // Any other address may lead to a replica that its master lists wrongly.
+  const remembered = [
+    ...addresses.slice(1).filter((each) => others.includes(each) && !sentinels.includes(each)),
+    ...(topology.mode === 'server' ? [addresses[0], ...recordedAddresses(record)] : []),
+  ];
+  const seeds = [...topology.seeds, ...sentinels];
+  return await Side.open(platform, name, { ...login, ...topology, seeds }, { gap, remembered });
 }
 
-function detectAtAny(detection: Detection, [first, ...others]: readonly HostAndPort[]): Promise<Topology> {
-  return detectTopology(detection, first).catch((error: unknown) => {
+/** Tries the next address if one is unavailable, or leads to sentinels that cannot be used. */
+async function detectAtAny(
+  detection: Detection,
+  [first, ...others]: readonly HostAndPort[],
+): Promise<Topology> {
+  const orIfUnavailable = (fallback: () => Promise<Topology> | Topology) => (error: unknown) => {
     if (others.length === 0 || asMigrationError(error).code !== 'UNAVAILABLE') throw error;
-    return detectAtAny(detection, others);
-  });
+    return fallback();
+  };
+  const next = (): Promise<Topology> => detectAtAny(detection, others);
+  const topology = await detectTopology(detection, first).catch(orIfUnavailable(next));
+  if (topology.gap === undefined || others.length === 0) return topology;
+  const alternative = await next().catch(orIfUnavailable(() => topology));
+  return alternative.mode === 'sentinel' ? alternative : topology;
 }
 
 async function askMembers(

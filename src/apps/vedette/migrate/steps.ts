@@ -16,6 +16,7 @@ import {
   type MigrationErrorCode,
 } from '../../../operations/migration/errors.js';
 import { MigrationFollower } from '../../../operations/migration/follow.js';
+import { SourceIdentity, type Match } from '../../../operations/migration/identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
 import { copyByScan } from '../../../operations/migration/scan-copy.js';
 import { TargetState } from '../../../operations/migration/target/state.js';
@@ -97,7 +98,13 @@ async function connectAndRun(
       return { fields: {}, lines: ['The target is empty, and accepts writes.'] };
     }
     const state = await retrying(common, () => TargetState.read(target));
-    const source = await openSource(platform, flags, state.first, onWarning);
+    // The check has the source's warnings among its findings.
+    const source = await openSource(
+      platform,
+      flags,
+      state.first,
+      step === 'check' ? () => undefined : onWarning,
+    );
     return await run({ source, ...common }, state, step, flags, confirm).finally(() => source.close());
   } finally {
     target.close();
@@ -115,16 +122,20 @@ async function run(
     areWritersStopped: flags.writersStopped === true,
     ignoresUnreachable: flags.ignoreUnreachable === true,
   };
+  const replacesCopy = flags.replaceCopy === true;
   switch (step) {
     case 'check': {
-      const report = await check(context, flags.sample ?? 0);
+      const report = await check(context, { sampleSize: flags.sample ?? 0 });
       const isBlocked = report.findings.some(({ severity }) => severity === 'blocker');
       return { status: isBlocked ? FINDINGS_STATUS : 0, fields: report, lines: checkLines(report) };
     }
     case 'follow':
-      return await follow(context, state);
+      return await follow(context, state, replacesCopy);
     case 'copy':
-      return (await blockersOf(context, step)) ?? verificationResult(await copyByScan(context));
+      return (
+        (await blockersOf(context, step, replacesCopy)) ??
+        verificationResult(await copyByScan(context, replacesCopy))
+      );
     case 'verify':
       return verificationResult(await verify(context));
     case 'cutover': {
@@ -136,26 +147,35 @@ async function run(
       return { fields: result, lines: cutoverLines(result) };
     }
     case 'rollback': {
-      const outcome = await new Rollback(context, fencing, confirm).run();
+      const outcome = await new Rollback(
+        context,
+        { replacesSource: flags.replaceSource === true, ...fencing },
+        confirm,
+      ).run();
       return { fields: { outcome }, lines: [ROLLBACK_TEXTS[outcome]] };
     }
   }
 }
 
-async function follow(
-  context: MigrationContext,
-  { first, keyCount, isOneCopy }: TargetState,
-): Promise<Result> {
-  const isSameSource = first.source === context.source.name;
+async function follow(context: MigrationContext, state: TargetState, replacesCopy: boolean): Promise<Result> {
+  const { source } = context;
+  const { first, keyCount, isOneCopy } = state;
+  const hasSameName = first.source === source.name;
   // A supervisor may start the command again after the cutover.
-  if (first.phase === 'complete' && isSameSource && keyCount > 0)
-    return { fields: { outcome: 'cutover' }, lines: [CUT_OVER] };
-  const isResumed = first.phase === 'importing' && isSameSource && isOneCopy && first.scanned === undefined;
-  const blockers = isResumed ? null : await blockersOf(context, 'follow');
+  if (first.phase === 'complete' && !(replacesCopy && keyCount === 0)) {
+    const match = async (): Promise<Match> => new SourceIdentity(source, state).match(await source.shards());
+    if (hasSameName || (await retrying(context, match)) !== 'other')
+      return { fields: { outcome: 'cutover' }, lines: [CUT_OVER] };
+  }
+  const isResumed =
+    first.phase === 'importing' && hasSameName && isOneCopy && first.scanned === undefined && !replacesCopy;
+  const blockers = isResumed ? null : await blockersOf(context, 'follow', replacesCopy);
   if (blockers !== null) return blockers;
   const ending = new AbortController();
   const stopListening = onAskedToEnd(context.platform, () => ending.abort());
-  const outcome = await new MigrationFollower(context).run(ending.signal).finally(stopListening);
+  const outcome = await new MigrationFollower(context, { replacesCopy })
+    .run(ending.signal)
+    .finally(stopListening);
   return {
     fields: { outcome },
     lines: [outcome === 'cutover' ? CUT_OVER : 'Stopped. The same command continues the migration.'],
@@ -163,10 +183,16 @@ async function follow(
 }
 
 /** Null if the step may start. */
-async function blockersOf(context: MigrationContext, step: 'follow' | 'copy'): Promise<Result | null> {
-  const all = (await check(context, QUICK_SAMPLE_KEYS)).findings;
+async function blockersOf(
+  context: MigrationContext,
+  step: 'follow' | 'copy',
+  replacesCopy: boolean,
+): Promise<Result | null> {
+  const options = { sampleSize: QUICK_SAMPLE_KEYS, copiesAll: step === 'copy', replacesCopy };
+  const all = (await check(context, options)).findings;
   for (const { severity, text } of all)
-    if (severity === 'warning') context.onEvent({ event: 'warning', text });
+    if (severity === 'warning' && text !== context.source.hints.gap)
+      context.onEvent({ event: 'warning', text });
   const findings = all.filter(
     ({ severity, code }) => severity === 'blocker' && (code !== 'psync' || step === 'follow'),
   );

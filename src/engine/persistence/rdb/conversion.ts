@@ -64,11 +64,13 @@ export class Conversion {
   /**
    * @param versions the versions of payloads that all masters accept
    * @param refuse called for a value that the masters cannot hold
+   * @param maxPayloadBytes a larger collection is sent as commands, because the masters would not accept it
    */
   constructor(
     private readonly versions: readonly number[],
     private readonly refuse: (reason: string) => never,
     private readonly readerName = 'the target',
+    private readonly maxPayloadBytes = Infinity,
   ) {
     const version = versions.includes(NEWEST_CLASSIC_VERSION) ? NEWEST_CLASSIC_VERSION : DEFAULT_RDB_VERSION;
     this.encoder = new DumpEncoder({ version, compression: false });
@@ -81,7 +83,7 @@ export class Conversion {
     // Stock servers abort on a listpack with the other form of back lengths, which only long elements have.
     const mayHaveBorderElement =
       type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
-    if (mayHaveBorderElement || hasFieldExpiry(type) || isTooLarge(entry)) return false;
+    if (mayHaveBorderElement || hasFieldExpiry(type) || isTooLarge(entry, this.maxPayloadBytes)) return false;
     return this.versions.includes(versionOf(entry));
   }
 
@@ -95,9 +97,14 @@ export class Conversion {
       if (value.isEmptied) return;
       const type = typeOf(value);
       // Servers differ in how RESTORE treats fields that have expired, and agree on HPEXPIREAT.
-      if (isTooLarge(entry) || extension === 'field-expiry' || type.hasBorderElement(value))
+      const needsCommands =
+        isTooLarge(entry, this.maxPayloadBytes) ||
+        extension === 'field-expiry' ||
+        type.hasBorderElement(value);
+      const payload = needsCommands ? null : this.encoder.whole(value);
+      if (payload === null || payload.length > this.maxPayloadBytes)
         sink.onCommands(type.commands(entry.keyText, value));
-      else sink.onPayload(this.encoder.whole(value));
+      else sink.onPayload(payload);
     });
   }
 }
@@ -109,8 +116,12 @@ function hasFieldExpiry(type: ValueTypeCode): boolean {
   );
 }
 
-function isTooLarge({ type, valueStart, end, longestStringBytes }: RawEntry): boolean {
+function isTooLarge(
+  { type, valueStart, end, longestStringBytes }: RawEntry,
+  maxPayloadBytes: number,
+): boolean {
   const sizeBytes = Math.max(end - valueStart, longestStringBytes);
+  if (sizeBytes > maxPayloadBytes) return true;
   if (sizeBytes <= LARGEST_PAYLOAD_BYTES) return false;
   return STREAM.loaders[type] === undefined || sizeBytes > LARGEST_STREAM_PAYLOAD_BYTES;
 }

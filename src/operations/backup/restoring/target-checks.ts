@@ -79,9 +79,10 @@ export class Needs {
     private readonly isCluster: boolean,
     nowMs: number,
     targetName?: string,
+    maxPayloadBytes?: number,
   ) {
     this.lifetimes = new Lifetimes(nowMs);
-    this.conversion = new Conversion(versions, unfit, targetName);
+    this.conversion = new Conversion(versions, unfit, targetName, maxPayloadBytes);
   }
 
   add(entry: RawEntry): void {

@@ -1,9 +1,10 @@
 /** The pipeline of a restore to one master. The first error among the replies to its writes ends it. */
+import type { Timer, Timers } from '../../../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
-import { CommandWriter } from '../../../base/resp/command-writer.js';
+import { CommandWriter, encodeCommand } from '../../../base/resp/command-writer.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import type { Servers, Words } from '../taking/servers.js';
 import { RestoreError } from './errors.js';
@@ -11,6 +12,9 @@ import { RestoreError } from './errors.js';
 /** These errors end when a failover, a start or the move of a slot is over. */
 const PASSING_ERROR =
   /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED)\b/;
+
+/** The shortest `timeout` of a server is one second. */
+export const HEARTBEAT_MS = 400;
 
 export class TargetLink {
   /** The caller adds to {@link commandCount} for each command that it writes here. */
@@ -21,6 +25,8 @@ export class TargetLink {
   private firstQuestion = Infinity;
   private answers: WireReply[] = [];
   private failure: RestoreError | null = null;
+  private heartbeat: Timer | null = null;
+  private isPinging = false;
   private wake = (): void => undefined;
 
   private constructor(
@@ -36,6 +42,15 @@ export class TargetLink {
   /** @throws BackupError */
   static async open(servers: Servers, address: HostAndPort): Promise<TargetLink> {
     return await servers.openOwn(address, (connection) => new TargetLink(formatAddress(address), connection));
+  }
+
+  /** Sends PING while the link is idle, so that the server's `timeout` does not close it. */
+  keepAlive(timers: Timers): void {
+    this.heartbeat ??= timers.every(HEARTBEAT_MS, () => {
+      if (this.isPinging || this.failure !== null || this.replyCount !== this.commandCount) return;
+      this.isPinging = true;
+      this.connection.write(encodeCommand(['PING']));
+    });
   }
 
   /** Adds a command whose reply is only checked for an error. */
@@ -99,7 +114,8 @@ export class TargetLink {
   private async readReplies(): Promise<void> {
     for (;;) {
       const reply = await this.connection.readMessage();
-      if (this.replyCount++ >= this.firstQuestion) this.answers.push(reply);
+      if (this.isPinging) this.isPinging = false;
+      else if (this.replyCount++ >= this.firstQuestion) this.answers.push(reply);
       else if (reply.type === 'error') return this.end(this.refusal(reply.text, 'a write'));
       if (this.replyCount === this.commandCount) this.wake();
     }
@@ -107,6 +123,7 @@ export class TargetLink {
 
   private end(failure: RestoreError): void {
     this.failure ??= failure;
+    this.heartbeat?.cancel();
     this.connection.close();
     this.wake();
   }

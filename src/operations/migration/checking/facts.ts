@@ -1,11 +1,10 @@
 /** Reads what the check needs from both sides. Changes nothing. */
-import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { formatAddress } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { MIGRATION_COMMAND } from '../../../instance/migration/record.js';
 import { answersOf } from '../../backup/taking/masters.js';
 import type { Words } from '../../backup/taking/servers.js';
-import { printable } from '../../monitoring/reading/member-text.js';
 import type { MigrationContext } from '../context.js';
 import { asMigrationError } from '../errors.js';
 import type { Shards, Side } from '../side.js';
@@ -15,22 +14,7 @@ import { planAccess, type AccessPlan } from '../target/access-copy.js';
 import { TargetState } from '../target/state.js';
 import type { KeyName } from '../verify.js';
 import { commandUseOf, type CommandUse } from './command-use.js';
-
-/** Each is harmless if it runs: it only reads, or has an invalid argument. */
-const PROBES = {
-  PSYNC: ['PSYNC', '?', 'probe'],
-  REPLCONF: ['REPLCONF', 'capa', 'eof'],
-  'CONFIG GET': ['CONFIG', 'GET', 'min-replicas-to-write'],
-  'CONFIG SET': ['CONFIG', 'SET', 'vedette-probe', ''],
-  SCAN: ['SCAN', '0', 'COUNT', '1'],
-  DUMP: ['DUMP', 'vedette:probe'],
-  PEXPIRETIME: ['PEXPIRETIME', 'vedette:probe'],
-  EVAL: ['EVAL', 'return', '-1'],
-} as const satisfies Record<string, Words>;
-const DENIAL =
-  /^NOPERM|unknown (sub)?command|not (allowed|supported|permitted|available)|unsupported|disabled|restricted/i;
-
-export type Probe = keyof typeof PROBES;
+import { DENIAL, denialsAt, READS, type Denials } from './probes.js';
 
 export interface SampledKey extends KeyName {
   readonly type: string;
@@ -41,7 +25,9 @@ export interface Facts {
   readonly inventory: Inventory;
   /** Of each source master. */
   readonly infos: readonly InfoFields[];
-  readonly denials: ReadonlyMap<Probe, string>;
+  readonly denials: Denials;
+  /** Why servers may be missing from the inventory. */
+  readonly gap: string | undefined;
   readonly commands: readonly CommandUse[];
   /** Entries of SLOWLOG and MODULE LIST; null if the source refuses the command. */
   readonly slowLog: readonly Reply[] | null;
@@ -56,6 +42,8 @@ interface TargetFacts {
   readonly state: TargetState;
   readonly infos: readonly InfoFields[];
   readonly databases: number;
+  /** Of the commands with which a rollback reads it. */
+  readonly denials: Denials;
   /** Those of the source's commands that it lacks. */
   readonly unknownCommands: readonly string[];
   /** Replicas that would forget the migration in a failover. */
@@ -83,9 +71,14 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
     inventory,
     commands,
     infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),
-    denials: new Map(
-      (await Promise.all(shards.masters.map(({ address }) => denialsAt(source, address)))).flat(),
-    ),
+    denials: new Map([
+      ...(await denialsAt(source, inventory.servers.slice(shards.masters.length), [
+        'CONFIG GET',
+        'CONFIG SET',
+      ])),
+      ...(await denialsAt(source, shards.masters)),
+    ]),
+    gap: source.hints.gap,
     slowLog: await listOf(['SLOWLOG', 'GET', '128']),
     modules: await listOf(['MODULE', 'LIST']),
     access: await planAccess(context, state),
@@ -94,32 +87,14 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   };
 }
 
-/** Each probe has its own connection, because a server may close it or make it a replica's. */
-async function denialsAt({ servers }: Side, address: HostAndPort): Promise<[Probe, string][]> {
-  const denials: [Probe, string][] = [];
-  for (const name of Object.keys(PROBES) as Probe[]) {
-    const error = await servers.openOwn(address, (connection) =>
-      connection
-        .ask(PROBES[name])
-        .then(
-          (reply) => (reply.type === 'error' ? reply.text : ''),
-          () => 'not supported: it closes the connection',
-        )
-        .finally(() => connection.close()),
-    );
-    // Providers word their refusals differently, whereas a server that has PSYNC objects to the offset.
-    const isDenied = DENIAL.test(error) || (name === 'PSYNC' && /^ERR (?!.*integer)/.test(error));
-    if (isDenied) denials.push([name, printable(error.replace(/, with args.*/, ''))]);
-  }
-  return denials;
-}
-
 async function readSample(source: Side, size: number): Promise<Pick<Facts, 'sample' | 'isSampleComplete'>> {
   const sample: SampledKey[] = [];
   const isSampleComplete = await KeyReader.with(source, async (reader) => {
+    // The keys of a moving slot are redirected.
+    if (reader.shards.openSlot !== null) return false;
     for await (const { database, keys } of reader.pages('names')) {
       if (sample.length >= size) return false;
-      for (const [index, [type]] of (await reader.ask(database, keys, 'TYPE')).entries())
+      for (const [index, type] of (await reader.ask(database, keys, 'TYPE')).entries())
         sample.push({ database, key: keys[index], type });
     }
     return true;
@@ -150,6 +125,7 @@ async function readTarget(
     });
   return {
     state,
+    denials: await denialsAt(target, masters, ['PSYNC', 'REPLCONF', ...READS]),
     outdatedReplicas: (await answersOf(outdated)).flat(),
     infos: await Promise.all(masters.map(({ address }) => target.info(address, 'memory'))),
     databases: isCluster ? 1 : Number(fieldsOf(config)?.get('databases')),

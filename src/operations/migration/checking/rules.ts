@@ -4,13 +4,16 @@ import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress } from '../../../client/address.js';
 import { keyCountIn, keyCountsIn } from '../../../client/info.js';
 import { fieldsOf } from '../../../client/reply.js';
-import { counted, formatDuration, listed } from '../../monitoring/format.js';
+import { refusesClients } from '../../../instance/migration/record.js';
+import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
 import { printable } from '../../monitoring/reading/member-text.js';
-import { isFenced } from '../source/fence.js';
+import { Census } from '../source/census.js';
+import { hasForeignFence, isFenced } from '../source/fence.js';
 import { describeProblems } from '../source/inventory.js';
 import { describeKey } from '../verifying/differences.js';
 import { countedBytes, memoryProblem } from './capacity.js';
-import type { Facts, Probe } from './facts.js';
+import type { Facts } from './facts.js';
+import { describeDenials, FENCED_WRITES, KEY_WRITES, PROBES, READS, type Probe } from './probes.js';
 
 export const SEVERITIES = ['blocker', 'warning', 'unchecked', 'note'] as const;
 
@@ -35,8 +38,10 @@ export interface Finding {
 
 type Rule = (facts: Facts) => Iterable<Finding>;
 
-const MOST_LISTED = 12;
+const MAX_LISTED = 12;
 const SLOW_MS = 100;
+/** The buffers of the connections, and the latency statistics of the commands that a source has not run before. */
+const CONNECTION_BYTES = 1024 * 1024;
 /** The same data may need much less memory in Vedette, so only a clear excess stops the copy beforehand. */
 const CERTAIN_EXCESS = 2;
 const TYPES: ReadonlySet<string> = new Set(['none', 'string', 'list', 'set', 'zset', 'hash', 'stream']);
@@ -70,18 +75,10 @@ function finding(severity: Finding['severity'], code: Finding['code'], text: str
   return { severity, code, text };
 }
 
-const targetState: Rule = function* ({ shards, target: { state, infos, outdatedReplicas } }) {
+const targetState: Rule = function* ({ target: { state, infos, outdatedReplicas } }) {
   const blocker = (text: string): Finding => finding('blocker', 'target', text);
-  const { phase = '' } = state.first;
-  if (state.shards.masters.some(({ replid }) => shards.masters.some((master) => master.replid === replid)))
-    yield blocker('The source and the target are the same.');
-  else if (!['', 'importing', 'complete'].includes(phase))
-    yield blocker(
-      'The target has the data of a rollback. When that is complete, `vedette migrate abort` deletes them.',
-    );
-  else if (phase !== 'importing' && state.keyCount > 0)
-    yield blocker(`The target has ${counted(state.keyCount, 'key')}, and a migration needs an empty one.`);
-  else if (phase !== 'importing' && infos.some((info) => Number(info.get('number_of_libraries')) > 0))
+  const hasFunctions = infos.some((info) => Number(info.get('number_of_libraries')) > 0);
+  if (!refusesClients(state.first) && state.keyCount === 0 && hasFunctions)
     yield blocker('The target has functions, and a migration needs an empty one.');
   if (outdatedReplicas.length > 0)
     yield blocker(
@@ -89,7 +86,8 @@ const targetState: Rule = function* ({ shards, target: { state, infos, outdatedR
     );
 };
 
-const sourceState: Rule = function* ({ inventory: { servers, unreachable }, infos, target }) {
+const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
+  const { servers, unreachable, remarks } = inventory;
   const warning = (text: string): Finding => finding('warning', 'source', text);
   if (infos.some((info) => info.has('migration_phase')))
     yield finding('blocker', 'source', 'The source is itself the target of a migration.');
@@ -98,13 +96,15 @@ const sourceState: Rule = function* ({ inventory: { servers, unreachable }, info
       yield warning(
         'The source has min-replicas-to-write. While no replica is in sync, the migration reads from the master, which counts it as a replica.',
       );
-  } else if (target.state.first.phase !== 'importing')
+  } else if (target.state.first.phase !== 'importing' || hasForeignFence(servers[0], target.state.first))
     yield finding(
       'blocker',
       'source',
       'An earlier cutover has fenced the source, so its target may have later writes.',
     );
   if (unreachable.length > 0) yield warning(`A cutover cannot fence ${describeProblems(unreachable)}.`);
+  for (const text of [gap, new Census(inventory).openSlotProblem(), ...remarks])
+    if (text) yield warning(text);
   const writable = servers.filter(({ info }) => info.get('slave_read_only') === '0').map(({ name }) => name);
   if (writable.length > 0)
     yield warning(`${listed(writable)} is a writable replica. Its own writes are neither copied nor fenced.`);
@@ -153,7 +153,7 @@ const types: Rule = function* (facts) {
     yield finding(
       'warning',
       'modules',
-      `Vedette has no modules, so it lacks the commands and indexes of ${printable(listed(names, MOST_LISTED))}.`,
+      `Vedette has no modules, so it lacks the commands and indexes of ${printable(listed(names, MAX_LISTED))}.`,
     );
 };
 
@@ -196,36 +196,69 @@ const slowCommands: Rule = function* ({ commands, slowLog }) {
     yield finding(
       'warning',
       'slow-commands',
-      `Slow commands: ${listed(slow, MOST_LISTED)}. They may take longer in Vedette, and cause a failover beyond --busy-timeout.`,
+      `Slow commands: ${listed(slow, MAX_LISTED)}. They may take longer in Vedette, and cause a failover beyond --busy-timeout.`,
     );
 };
 
-const permissions: Rule = function* ({ denials }) {
-  const needs: readonly [Finding['severity'], Finding['code'], readonly Probe[], string][] = [
-    [
-      'blocker',
-      'psync',
-      ['PSYNC', 'REPLCONF'],
-      'It cannot be followed. Stop its writers, and use `vedette migrate copy --writers-stopped`.',
-    ],
-    [
-      'warning',
-      'permissions',
-      ['CONFIG GET', 'CONFIG SET'],
-      'It cannot be fenced, so the cutover needs --writers-stopped.',
-    ],
-    [
-      'warning',
-      'permissions',
-      ['SCAN', 'DUMP', 'PEXPIRETIME'],
-      'The steps verify, copy and rollback need that command.',
-    ],
-    ['warning', 'permissions', ['EVAL'], 'A rollback into a fenced source needs that command.'],
+const ONLY_FOR_SOME_DATA: readonly Probe[] = [
+  ...([
+    'SELECT',
+    'FUNCTION LIST',
+    'FUNCTION RESTORE',
+    'CLIENT LIST',
+    'CLIENT UNBLOCK',
+    'UNLINK',
+    'PEXPIREAT',
+  ] as const),
+  ...(['RPUSH', 'SADD', 'ZADD', 'HMSET', 'XADD', 'XSETID', 'XGROUP', 'XCLAIM'] as const),
+];
+
+const permissions: Rule = function* ({ denials, inventory, target }) {
+  const refusals = (probes: readonly Probe[], consequence: string): string[] => {
+    const denied = describeDenials(denials, probes);
+    return denied === null ? [] : [`The source refuses ${denied}. ${consequence}`];
+  };
+  const cannotFollow =
+    'It cannot be followed. Stop its writers, and use `vedette migrate copy --writers-stopped`.';
+  for (const text of refusals(['PSYNC', 'REPLCONF'], cannotFollow)) yield finding('blocker', 'psync', text);
+  const isFenceable = !denials.has('CONFIG GET') && !denials.has('CONFIG SET');
+  const flushes: readonly Probe[] =
+    denials.has('FLUSHDB') && denials.has('FLUSHALL') ? ['FLUSHDB', 'FLUSHALL'] : [];
+  const atTarget = describeDenials(target.denials, PROBES);
+  const texts = [
+    ...refusals(['CONFIG GET', 'CONFIG SET'], 'It cannot be fenced, so the cutover needs --writers-stopped.'),
+    ...refusals(
+      isFenceable && !inventory.servers[0].isServed ? ['CONFIG REWRITE'] : [],
+      'A restart removes the fence.',
+    ),
+    ...refusals(READS, 'The steps verify, copy and rollback need that.'),
+    ...refusals(
+      ['GETRANGE', 'LRANGE', 'SSCAN', 'ZSCAN', 'HSCAN', 'XRANGE'],
+      'The steps verify, copy and rollback need that for large values.',
+    ),
+    ...refusals(isFenceable ? FENCED_WRITES : [], 'A rollback into a fenced source needs that.'),
+    ...refusals([...flushes, ...KEY_WRITES], 'A rollback needs that.'),
+    ...refusals(ONLY_FOR_SOME_DATA, 'A rollback may need that, depending on the data and the clients.'),
+    ...refusals(['BGSAVE'], "A rollback cannot renew the source's snapshot."),
+    ...(atTarget === null ? [] : [`The target refuses ${atTarget}. A rollback needs that.`]),
   ];
-  for (const [severity, code, probes, consequence] of needs) {
-    const denied = probes.find((probe) => denials.has(probe));
-    if (denied !== undefined)
-      yield finding(severity, code, `The source refuses ${denied} (${denials.get(denied)}). ${consequence}`);
+  for (const text of texts) yield finding('warning', 'permissions', text);
+};
+
+/** A replica's link makes a master fill its backlog, and every connection has buffers. */
+const sourceMemory: Rule = function* ({ inventory, shards }) {
+  for (const { name, info } of inventory.servers.slice(0, shards.masters.length)) {
+    const number = (field: string): number => Number(info.get(field) ?? 0);
+    const freeBytes = Math.max(0, number('maxmemory') - countedBytes(info));
+    const neededBytes =
+      Math.max(0, number('repl_backlog_size') - number('repl_backlog_histlen')) + CONNECTION_BYTES;
+    if (number('maxmemory') === 0 || freeBytes >= neededBytes) continue;
+    const effect = info.get('maxmemory_policy') === 'noeviction' ? 'refuse writes earlier' : 'evict keys';
+    yield finding(
+      'warning',
+      'memory',
+      `${name} has ${formatBytes(freeBytes)} left below its maxmemory. The migration's connections and the backlog need up to ${formatBytes(neededBytes)}, so it may ${effect}.`,
+    );
   }
 };
 
@@ -264,7 +297,7 @@ const crossSlotUse: Rule = function* ({ shards, commands, sample, target }) {
     yield finding(
       'warning',
       'cross-slot',
-      `BullMQ queues without a hash tag will fail with CROSSSLOT: ${listed(queues, MOST_LISTED)}. Give them a prefix such as {bull}.`,
+      `BullMQ queues without a hash tag will fail with CROSSSLOT: ${listed(queues, MAX_LISTED)}. Give them a prefix such as {bull}.`,
     );
   const names = commands
     .filter(({ name }) => MULTI_KEY_COMMAND.test(name))
@@ -281,6 +314,7 @@ const RULES = [
   targetState,
   sourceState,
   memory,
+  sourceMemory,
   types,
   commandUse,
   slowCommands,

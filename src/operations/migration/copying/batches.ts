@@ -51,6 +51,7 @@ export interface CopyProgress {
 export interface SnapshotExtras {
   readonly functions: string[];
   readonly fields: Map<string, string>;
+  keyCount: number;
 }
 
 /** Also copies expired keys, because later writes of the stream may need them. Its memory is that of the largest value. */
@@ -64,10 +65,11 @@ export async function copySnapshot(
 ): Promise<SnapshotExtras> {
   const batches = sinks.map(() => new Batch());
   const encoder = new KeyEncoder(batches, { isCluster, indexBySlot }, conversion);
-  const extras: SnapshotExtras = { functions: [], fields: new Map() };
+  const extras: SnapshotExtras = { functions: [], fields: new Map(), keyCount: 0 };
   const scanner = new EntryScanner({
     onEntry(entry) {
       if (!ownsKey(entry.key.bytes, entry.key.start, entry.key.end)) return;
+      extras.keyCount++;
       progress.keys++;
       progress.bytes += entry.end - entry.start;
       encoder.onEntry(entry);

@@ -1,56 +1,34 @@
 /** Replaces the data of a fenced source with those of the closed target. */
 import { encodeCommands } from '../../../base/resp/command-writer.js';
+import { keyCountsIn } from '../../../client/info.js';
+import { fieldsOf } from '../../../client/reply.js';
 import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
-import { walk } from '../../backup/restoring/dataset.js';
 import { Masters, untilFreed } from '../../backup/restoring/masters.js';
 import { waitForReplicas } from '../../backup/restoring/replica-wait.js';
-import { checkMaster, checkMemory, Needs, versionsByName } from '../../backup/restoring/target-checks.js';
+import { versionsByName } from '../../backup/restoring/target-checks.js';
+import type { TargetLink } from '../../backup/restoring/target-link.js';
 import { beginDownload } from '../../backup/taking/download.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
+import type { FlushCommand } from '../checking/rehearsal.js';
 import type { MigrationContext } from '../context.js';
-import { asMigrationError, refuse } from '../errors.js';
+import { refuse } from '../errors.js';
 import type { Side } from '../side.js';
 import { FencedWriter } from '../source/fenced-writer.js';
 import type { TargetState } from '../target/state.js';
 import { copySnapshot } from './batches.js';
 import { ownerTest } from './shard-copier.js';
 
-/** Refuses data that the source could not hold, before any of its own are deleted. */
-export async function checkCopyBack(
-  { platform, source, target }: MigrationContext,
-  { shards }: TargetState,
-): Promise<void> {
-  const nowMs = platform.clock.nowMs();
-  const { masters, isCluster } = await source.shards();
-  const needs = new Needs(versionsOf(masters), isCluster, nowMs, 'the source');
-  const parts = shards.masters.map((master) => ({
-    name: target.name,
-    slots: null,
-    isChecked: false,
-    read: () => snapshotOf(target, master),
-  }));
-  try {
-    await walk({ parts }, { pattern: null, nowMs }, { onEntry: (entry) => needs.add(entry) }, needs.contents);
-    await withMasters(source, async (opened) => {
-      await opened.each((master) => checkMaster(master, needs));
-      await checkMemory(opened, needs, null);
-    });
-  } catch (thrown) {
-    const error = asMigrationError(thrown);
-    if (error.code === 'UNAVAILABLE') throw error;
-    refuse(`The data cannot be copied back to ${source.name}: ${error.message}`);
-  }
-}
-
+/** @param fence the arguments of CONFIG SET that fence the source; null if its writers are stopped instead */
 export function copyBack(
   { platform, source, target, onEvent }: MigrationContext,
   state: TargetState,
-  isFenced: boolean,
+  fence: readonly string[] | null,
+  flush: FlushCommand,
 ): Promise<void> {
   return withMasters(source, async (masters) => {
     const startMs = platform.clock.monotonicMs();
     const progress = { keys: 0, bytes: 0 };
-    const writers = masters.all.map(({ link }) => new FencedWriter(link, isFenced));
+    const writers = masters.all.map(({ link }) => new FencedWriter(link, fence));
     const sinks = writers.map((writer) => ({
       async send(batch: Buffer): Promise<void> {
         // Fails if another process has finished or cancelled this rollback.
@@ -60,9 +38,11 @@ export function copyBack(
       },
     }));
     for (const writer of writers) await writer.unblockClients();
-    for (const sink of sinks) await sink.send(encodeCommands([['FLUSHALL', 'ASYNC']]));
+    const maxPayloadBytes = await maxPayloadBytesOf(source);
+    for (const [index, { link }] of masters.all.entries())
+      await sinks[index].send(await emptying(link, flush));
     await masters.each((master) => untilFreed(platform, master));
-    const conversion = new Conversion(versionsOf(masters.all), refuse, 'the source');
+    const conversion = new Conversion(versionsOf(masters.all), refuse, 'the source', maxPayloadBytes);
     for (const [shard, master] of state.shards.masters.entries())
       await copySnapshot(
         snapshotOf(target, master),
@@ -78,13 +58,38 @@ export function copyBack(
   });
 }
 
-async function withMasters(side: Side, use: (masters: Masters) => Promise<void>): Promise<void> {
+/** The largest payload that the source accepts in a batch. A larger collection is sent as commands. */
+export async function maxPayloadBytesOf(source: Side): Promise<number> {
+  let limitBytes = Infinity;
+  for (const { address } of (await source.shards()).masters) {
+    const [reply] = await source.servers.pipeline(address, [
+      ['CONFIG', 'GET', 'proto-max-bulk-len', 'client-query-buffer-limit'],
+    ]);
+    for (const value of fieldsOf(reply)?.values() ?? []) limitBytes = Math.min(limitBytes, Number(value));
+  }
+  return limitBytes / 2;
+}
+
+async function emptying(link: TargetLink, flush: FlushCommand): Promise<Buffer> {
+  if (flush === 'FLUSHALL') return encodeCommands([[flush, 'ASYNC']]);
+  const others = [...keyCountsIn(await link.info('keyspace')).keys()].filter((database) => database > 0);
+  return encodeCommands([
+    [flush, 'ASYNC'],
+    ...others.flatMap((database) => [
+      ['SELECT', String(database)],
+      [flush, 'ASYNC'],
+    ]),
+  ]);
+}
+
+export async function withMasters(side: Side, use: (masters: Masters) => Promise<void>): Promise<void> {
   const seeds = (await side.shards()).masters.map(({ address }) => address);
   const masters = await Masters.open(side.finder, { ...side.access, seeds });
+  for (const { link } of masters.all) link.keepAlive(side.platform.timers);
   await use(masters).finally(() => masters.close());
 }
 
-async function* snapshotOf({ servers }: Side, master: ServerState): AsyncIterable<Buffer> {
+export async function* snapshotOf({ servers }: Side, master: ServerState): AsyncIterable<Buffer> {
   const download = await beginDownload(servers, master, new AbortController().signal);
   try {
     yield* download.bytes;
@@ -93,7 +98,7 @@ async function* snapshotOf({ servers }: Side, master: ServerState): AsyncIterabl
   }
 }
 
-function versionsOf(masters: readonly Pick<ServerState, 'info'>[]): number[] {
+export function versionsOf(masters: readonly Pick<ServerState, 'info'>[]): number[] {
   return masters
     .map(({ info }) => versionsByName(info))
     .reduce((a, b) => a.filter((version) => b.includes(version)));

@@ -7,6 +7,8 @@ import type { TargetState } from '../target/state.js';
 /** Null if the streams can continue. */
 export function reasonForFullCopy(state: TargetState, source: Shards): string | null {
   if (state.failure !== undefined) return 'a write has failed';
+  if (state.first.scanned !== undefined) return 'a copy by SCAN has no position in the stream';
+  if (state.first.copy === undefined) return 'the last copy was incomplete';
   if (state.first.layout !== state.layoutWith(source)) return 'slots have moved or were flushed';
   for (const [stream, master] of source.masters.entries()) {
     const positions = state.positionsOf(stream);
@@ -17,13 +19,6 @@ export function reasonForFullCopy(state: TargetState, source: Shards): string | 
       return "the source's backlog (repl-backlog-size) lacks the writes since the interruption";
   }
   return null;
-}
-
-/** Whether the copy stems from the data that all source shards have now. */
-export function sharesHistory(state: TargetState, { masters }: Shards): boolean {
-  const known = new Set(masters.flatMap(({ replid, parent }) => [replid, parent?.replid]));
-  const positions = Object.entries(state.first).filter(([name]) => name.startsWith('position:'));
-  return positions.every(([, position]) => known.has(String(position).split(' ')[0]));
 }
 
 export function hasBacklogFor({ backlogFrom }: ServerState, { offset }: Position): boolean {

@@ -1,19 +1,26 @@
 /** Brings one source shard to the target: its snapshot if necessary, and then its stream, until a link fails. */
+import { delay } from '../../../base/platform/delay.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
 import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import { streamDatabaseInFields } from '../../../engine/persistence/snapshot/snapshot-frame.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import { InvalidStream, StreamScanner } from '../../backup/following/stream-scanner.js';
 import { versionsByName } from '../../backup/restoring/target-checks.js';
-import { MigrationError, refuse } from '../errors.js';
-import type { Shards } from '../side.js';
+import { isNode, readNode } from '../../backup/taking/server-state.js';
+import { MigrationError, refuse, unavailable } from '../errors.js';
+import { openSlotAt, type Shards, type Side } from '../side.js';
+import { expectNoKeysWithoutSlots } from '../source/census.js';
 import type { BatchLink } from '../target/batch-link.js';
 import { positionField, type StreamPosition } from '../target/state.js';
 import { copySnapshot, type CopyProgress } from './batches.js';
 import type { SourceFeed } from './source-feed.js';
 import { StreamRouter } from './stream-router.js';
 
+/** The slots of a source shard are read at most this often. */
+const SLOT_CHECK_INTERVAL_MS = 10;
+
 export interface Route {
+  readonly sourceSide: Side;
   readonly source: Shards;
   readonly target: Shards;
   readonly links: readonly BatchLink[];
@@ -32,6 +39,9 @@ export function loadCommands(functions: Iterable<string>): Buffer {
 export class ShardCopier {
   /** The position that all target shards have acknowledged; null until the stream runs. */
   position: StreamPosition | null = null;
+  /** Up to this offset the shard had moved no key away. */
+  private settledOffset = -1;
+  private checkedAtMs = -Infinity;
 
   constructor(
     private readonly route: Route,
@@ -39,13 +49,16 @@ export class ShardCopier {
     readonly feed: SourceFeed,
   ) {}
 
-  /** Resolves to the position of each target shard. */
-  async copy(progress: CopyProgress): Promise<StreamPosition[]> {
+  /**
+   * Resolves to the position of each target shard.
+   * @param accept gets the number of copied keys before the position is stored, and may throw
+   */
+  async copy(progress: CopyProgress, accept: (keys: number) => void): Promise<StreamPosition[]> {
     const { feed, stream } = this;
     const { source, target, links } = this.route;
     const conversion = new Conversion(versionsByName(target.masters[0].info), refuse);
     const start = await feed.beginSnapshot();
-    const { functions, fields } = await copySnapshot(
+    const { functions, fields, keyCount } = await copySnapshot(
       feed.snapshot(),
       target,
       links,
@@ -53,6 +66,8 @@ export class ShardCopier {
       progress,
       ownerTest(source, stream),
     );
+    await this.expectSettledSlots(start.offset);
+    accept(keyCount);
     const position = { database: streamDatabaseInFields(fields), ...start };
     await this.commit(
       links.map(() => loadCommands(functions)),
@@ -93,12 +108,28 @@ export class ShardCopier {
       const collected = scanner.take();
       if (collected === null) continue;
       router.route(collected.bytes, collected.piece.from);
+      if (router.hasDeletions) await this.expectSettledSlots(collected.piece.to);
       const position = { replid, offset: collected.piece.to, database: router.database };
       await this.commit(
         router.outputs.map(({ buffer, length }) => buffer.subarray(0, length)),
         applied.map((earlier) => (earlier.offset > position.offset ? earlier : position)),
       );
     }
+  }
+
+  /** A moved key looks like a deleted one in the stream. The copy must keep it, because its new master may not be followed. */
+  async expectSettledSlots(offset: number): Promise<void> {
+    const { platform, servers } = this.route.sourceSide;
+    const master = this.route.source.masters[this.stream];
+    if (!isNode(master) || offset <= this.settledOffset) return;
+    const pauseMs = this.checkedAtMs + SLOT_CHECK_INTERVAL_MS - platform.clock.monotonicMs();
+    if (pauseMs > 0) await delay(platform.timers, pauseMs);
+    const node = await readNode(servers, master.address);
+    const openSlot = openSlotAt(node.address, node.myself);
+    if (openSlot !== null) unavailable(openSlot);
+    if (node.myself.slots.join() !== master.myself.slots.join()) unavailable('slots have moved');
+    await expectNoKeysWithoutSlots(this.route.sourceSide, node);
+    [this.settledOffset, this.checkedAtMs] = [node.offset, platform.clock.monotonicMs()];
   }
 
   private async commit(batches: readonly Buffer[], positions: readonly StreamPosition[]): Promise<void> {

@@ -12,7 +12,7 @@ import { sourceError, type Servers } from '../../backup/taking/servers.js';
 import { BATCH_BYTES } from './batches.js';
 
 const ACK_INTERVAL_MS = 250;
-const MOST_QUEUED_BYTES = 1024 * 1024;
+const MAX_QUEUED_BYTES = 1024 * 1024;
 
 export class SourceFeed {
   private readonly snapshotChunks: Buffer[] = [];
@@ -102,7 +102,7 @@ export class SourceFeed {
   private enqueue(chunks: Buffer[], bytes: Buffer): void {
     chunks.push(Buffer.from(bytes));
     this.queuedBytes += bytes.length;
-    if (this.isPaused || this.queuedBytes <= MOST_QUEUED_BYTES) return;
+    if (this.isPaused || this.queuedBytes <= MAX_QUEUED_BYTES) return;
     this.isPaused = true;
     this.connection.pause();
   }
@@ -112,7 +112,7 @@ export class SourceFeed {
     while (count < chunks.length && bytes < BATCH_BYTES) bytes += chunks[count++].length;
     const taken = chunks.splice(0, count);
     this.queuedBytes -= bytes;
-    if (this.isPaused && this.failure === null && this.queuedBytes < MOST_QUEUED_BYTES / 2) {
+    if (this.isPaused && this.failure === null && this.queuedBytes < MAX_QUEUED_BYTES / 2) {
       this.isPaused = false;
       this.connection.resume();
     }

@@ -31,6 +31,8 @@ export class CopyOutdated extends MigrationError {
 export class StreamRouter {
   /** The commands for each target shard, since the last {@link route} began. */
   readonly outputs: readonly CommandWriter[];
+  /** Whether those commands delete keys, as MIGRATE does when it moves them to another node. */
+  hasDeletions = false;
   private readonly selected: number[];
   private readonly commands = new CommandTable();
   private readonly request = new Request();
@@ -55,6 +57,7 @@ export class StreamRouter {
     const { request } = this;
     for (const output of this.outputs) output.clear();
     this.selected.fill(0);
+    this.hasDeletions = false;
     for (let at = 0; at < bytes.length; at = request.end) {
       if (!request.locate(bytes, at, bytes.length))
         throw new Error('the stream scanner has passed an incomplete command');
@@ -69,6 +72,7 @@ export class StreamRouter {
   private routeWrite(command: Command | undefined): void {
     const { request, source, target } = this;
     if (!source.isCluster && !target.isCluster) return this.copyTo(0);
+    this.hasDeletions ||= command?.name === 'del' || command?.name === 'unlink';
     // RESTORE is not in the table. The target itself refuses the commands of modules.
     const { count, positions } =
       command?.keys.find(request) ?? (request.count > 1 ? FIRST_ARGUMENT : NO_KEYS);

@@ -39,6 +39,8 @@ const NAMED = [
   'zset-max-listpack-value',
 ] as const;
 
+const UNREADABLE = 'of the source could not be read';
+
 export const SOURCE_QUESTIONS = [
   ['ACL', 'LIST'],
   ['CONFIG', 'GET', '*'],
@@ -62,11 +64,16 @@ export function accessOfSource(
   };
 }
 
+/** Whether a remark says that the source has refused to show something. */
+export function isUnreadable(remark: string): boolean {
+  return remark.includes(UNREADABLE);
+}
+
 function unreadable(what: string, reply: Reply): SourceAccess {
   const reason = reply instanceof ReplyError ? reply.message : 'its reply is not that of Redis';
   return {
     assignments: [],
-    remarks: [`The ${what} of the source could not be read, so the group will not have them: ${reason}`],
+    remarks: [`The ${what} ${UNREADABLE}, so the group will not have them: ${reason}`],
   };
 }
 

@@ -20,10 +20,10 @@ end
 return {}`;
 
 export class FencedWriter implements BatchSink {
-  /** @param isFenced false for a source whose writers the operator has stopped instead */
+  /** @param fence the arguments of CONFIG SET; null for a source whose writers the operator has stopped instead */
   constructor(
     private readonly link: TargetLink,
-    private readonly isFenced: boolean,
+    private readonly fence: readonly string[] | null,
   ) {}
 
   /** A blocked BLPOP has passed the fence before it was set, and would consume copied elements. */
@@ -42,7 +42,9 @@ export class FencedWriter implements BatchSink {
       commands.push(request.texts());
       starts.push(at);
     }
-    const [index, error] = await (this.isFenced ? this.sendInScript(commands) : this.sendPlain(commands));
+    const [index, error] = await (this.fence === null
+      ? this.sendPlain(commands)
+      : this.sendInScript(commands, this.fence));
     if (error === undefined) return;
     request.locate(batch, starts[index] ?? 0, batch.length);
     throw this.link.refusal(textOf(error), describeWrite(undefined, request));
@@ -55,14 +57,17 @@ export class FencedWriter implements BatchSink {
     return [index, replies[index]];
   }
 
-  private async sendInScript(commands: readonly string[][]): Promise<[number, WireReply | undefined]> {
+  private async sendInScript(
+    commands: readonly string[][],
+    fence: readonly string[],
+  ): Promise<[number, WireReply | undefined]> {
     const { link } = this;
     // If MULTI were refused, the next command would open the server.
     await link.call('MULTI');
     const replies = await link.askAll([
       ['CONFIG', 'SET', FENCE[0], '0'],
       ['EVAL', SCRIPT, '0'].concat(commands.flatMap((words) => [String(words.length)].concat(words))),
-      ['CONFIG', 'SET', ...FENCE],
+      ['CONFIG', 'SET', ...fence],
       ['EXEC'],
     ]);
     const results = itemsOf(replies.at(-1));

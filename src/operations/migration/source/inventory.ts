@@ -31,7 +31,19 @@ export interface ServerProblem {
 export interface Inventory {
   /** The given masters come first. */
   readonly servers: readonly SourceServer[];
+  /** The servers that are listed, but cannot be reached or identified. */
   readonly unreachable: readonly ServerProblem[];
+  /** Sentences about servers that nothing lists any more. */
+  readonly remarks: readonly string[];
+}
+
+export interface Leads {
+  /** Servers that no master may list, such as disconnected replicas that a sentinel knows. */
+  readonly listed?: readonly HostAndPort[];
+  /** Addresses that may no longer belong to the source. */
+  readonly remembered?: readonly HostAndPort[];
+  /** The problems of an earlier inventory. Their addresses are not asked again. */
+  readonly failed?: readonly ServerProblem[];
 }
 
 const QUERIES = [
@@ -41,38 +53,130 @@ const QUERIES = [
   ['CLUSTER', 'NODES'],
 ];
 
-/**
- * @param others servers that no master may list, such as disconnected replicas that a sentinel knows
- * @param skipped addresses that are known not to answer
- */
+/** The links of backups and migrations announce this port. They can never be promoted. */
+const FOLLOWER_PORT = -1;
+const UNRELATED = 'the server at this address has no data of the source';
+
 export function* takeInventory(
   masters: readonly HostAndPort[],
-  others: readonly HostAndPort[] = [],
-  skipped: readonly HostAndPort[] = [],
+  { listed = [], remembered = [], failed = [] }: Leads = {},
 ): Procedure<Inventory> {
-  const servers: SourceServer[] = [];
-  const unreachable: ServerProblem[] = [];
-  const asked = new Set([...masters, ...skipped].map(formatAddress));
-  for (let addresses = masters; addresses.length > 0;) {
-    const replies = yield addresses.map((address) => ({ address, commands: QUERIES }));
-    for (const [index, address] of addresses.entries()) {
+  const search = new Search(failed);
+  yield* search.ask(masters, 'master');
+  if (search.servers.at(0)?.isServed !== false)
+    return { servers: search.servers, unreachable: [...search.problems.values()], remarks: [] };
+  for (let count = 0; count < search.servers.length;) {
+    count = search.servers.length;
+    yield* search.ask([...listed, ...search.servers.flatMap(peersOf)], 'listed');
+    if (count < search.servers.length) continue;
+    // In a cluster a replica's connection may come from an address that only its master can reach.
+    if (search.servers[0].nodes.length === 0 || search.unaccountedCount > 0)
+      yield* search.ask(search.replicaEntries.filter(isValid), 'listed');
+    if (count === search.servers.length) yield* search.ask(remembered, 'remembered');
+  }
+  return { servers: search.servers, unreachable: search.unaccounted(listed), remarks: search.remarks };
+}
+
+class Search {
+  readonly servers: SourceServer[] = [];
+  readonly remarks: string[] = [];
+  /** Each by the address that was asked. */
+  readonly problems: Map<string, ServerProblem>;
+  private readonly found = new Map<string, SourceServer>();
+
+  constructor(private readonly failed: readonly ServerProblem[]) {
+    this.problems = new Map(failed.map((problem) => [formatAddress(problem.address), problem]));
+  }
+
+  get replicaEntries(): HostAndPort[] {
+    return this.servers.flatMap(replicasOf);
+  }
+
+  /** How many more replicas are connected to the servers than were found. */
+  get unaccountedCount(): number {
+    return this.replicaEntries.length - this.servers.filter(isConnectedReplica).length;
+  }
+
+  *ask(candidates: readonly HostAndPort[], standing: 'master' | 'listed' | 'remembered'): Procedure<void> {
+    const isNew = (name: string): boolean =>
+      !this.found.has(name) && (standing === 'master' || !this.problems.has(name));
+    const addresses = [...new Map(candidates.map((each) => [formatAddress(each), each]))].filter(([name]) =>
+      isNew(name),
+    );
+    const replies = yield addresses.map(([, address]) => ({ address, commands: QUERIES }));
+    for (const [index, [name, address]] of addresses.entries()) {
       const [info] = replies[index];
       const server = serverOf(address, replies[index]);
-      if (info instanceof ReplyError) unreachable.push({ address, reason: printable(info.message) });
-      else if (addresses === masters) servers.push(server);
-      else if (!servers.some((known) => areRelated(known, server)))
-        unreachable.push({ address, reason: 'the server at this address has no data of the source' });
-      else if (!servers.some((known) => known.info.get('run_id') === server.info.get('run_id')))
-        servers.push(server);
+      const same = this.servers.find((known) => known.info.get('run_id') === server.info.get('run_id'));
+      const isRelated = standing === 'master' || this.servers.some((known) => areRelated(known, server));
+      const reason = info instanceof ReplyError ? printable(info.message) : isRelated ? null : UNRELATED;
+      if (reason === null && same !== undefined && standing !== 'master') this.found.set(name, same);
+      else if (standing === 'remembered') this.reconsider(server, reason);
+      else if (reason === null) this.add(server);
+      else this.problems.set(name, { address, reason });
     }
-    if (servers.at(0)?.isServed !== false) break;
-    const listed = new Map(
-      [...others, ...servers.flatMap(listedBy)].map((each) => [formatAddress(each), each]),
-    );
-    addresses = [...listed].flatMap(([name, address]) => (asked.has(name) ? [] : address));
-    for (const name of listed.keys()) asked.add(name);
   }
-  return { servers, unreachable };
+
+  /** Every listed server must lead to a server of its own. Behind NAT several addresses can lead to one, or to the master. */
+  unaccounted(listed: readonly HostAndPort[]): ServerProblem[] {
+    const claimed = new Set<SourceServer>();
+    const unresolved = this.replicaEntries.flatMap((address): ServerProblem | [] => {
+      const server = this.found.get(formatAddress(address));
+      if (server?.info.get('role') === 'slave' && !claimed.has(server)) return (claimed.add(server), []);
+      const reason = isValid(address)
+        ? `a replica is listed with this address, which leads to ${server?.name ?? 'no server'} instead`
+        : 'a replica has announced no port';
+      return this.problems.get(formatAddress(address)) ?? { address, reason };
+    });
+    // A replica that was found at another address explains one entry.
+    const spareCount = this.servers.filter((each) => isConnectedReplica(each) && !claimed.has(each)).length;
+    const entries = new Set(this.replicaEntries.map(formatAddress));
+    for (const address of [...listed, ...this.servers.flatMap(peersOf)])
+      entries.delete(formatAddress(address));
+    const others = [...this.problems].flatMap(([name, problem]) => (entries.has(name) ? [] : problem));
+    const all = [
+      ...this.failed,
+      ...others,
+      ...(unresolved.length > spareCount ? unresolved : []),
+      ...this.unidentifiedNodes(),
+    ];
+    return [...new Map(all.map((problem) => [formatAddress(problem.address), problem])).values()];
+  }
+
+  private unidentifiedNodes(): ServerProblem[] {
+    const ids = new Set(this.servers.map(nodeIdOf));
+    return this.servers
+      .flatMap(({ nodes }) => nodes)
+      .filter(({ id, flags }) => !ids.has(id) && !flags.has('handshake'))
+      .map(({ id, address }) => {
+        if (address === null)
+          return { address: { host: `node-${id}`, port: 0 }, reason: 'it has no address' };
+        const reason = `the cluster lists the node ${id} here, but another one answers`;
+        return this.problems.get(formatAddress(address)) ?? { address, reason };
+      });
+  }
+
+  /** A former replica that is a master now may serve other clients, so it is neither fenced nor ignored. */
+  private reconsider(server: SourceServer, reason: string | null): void {
+    const { name, address, info } = server;
+    if (reason === null && info.get('role') !== 'master') return this.add(server);
+    this.found.set(name, server);
+    if (reason === null)
+      this.problems.set(name, { address, reason: 'it was part of the source, and is a separate master now' });
+    else if (reason !== UNRELATED)
+      this.remarks.push(
+        `${name} was a server of the source, and does not answer (${reason}). It must stay stopped.`,
+      );
+  }
+
+  private add(server: SourceServer): void {
+    this.servers.push(server);
+    this.found.set(server.name, server);
+  }
+}
+
+export function nodeIdOf({ nodes }: Pick<SourceServer, 'nodes'>): string | undefined {
+  return nodes.find(({ flags }) => flags.has('myself'))?.id;
 }
 
 export function describeProblems(problems: readonly ServerProblem[]): string {
@@ -91,14 +195,28 @@ function serverOf(address: HostAndPort, [info, revision, config, nodes]: readonl
   };
 }
 
-function listedBy({ info, nodes }: SourceServer): HostAndPort[] {
-  if (nodes.length > 0)
-    return nodes.flatMap(({ address, flags }) => (flags.has('myself') ? [] : (address ?? [])));
+function peersOf({ nodes }: SourceServer): HostAndPort[] {
+  return nodes.flatMap(({ address, flags }) => (flags.has('myself') ? [] : (address ?? [])));
+}
+
+/** Valkey lists a replica twice while its snapshot has a channel of its own. */
+function replicasOf({ info }: SourceServer): HostAndPort[] {
   return [...info].flatMap(([name, value]) => {
-    const fields = fieldsOfValue(/^slave\d+$/.test(name) ? value : '');
+    if (!/^slave\d+$/.test(name)) return [];
+    const fields = fieldsOfValue(value);
     const port = Number(fields.get('port'));
-    return port > 0 && port < 65536 ? { host: fields.get('ip') ?? '', port } : [];
+    return port === FOLLOWER_PORT || fields.get('type') === 'rdb-channel'
+      ? []
+      : { host: fields.get('ip') ?? '', port };
   });
+}
+
+function isValid({ port }: HostAndPort): boolean {
+  return port > 0 && port < 65536;
+}
+
+function isConnectedReplica({ info }: SourceServer): boolean {
+  return info.get('master_link_status') === 'up' || info.get('master_sync_in_progress') === '1';
 }
 
 /** Behind NAT an announced address can lead to an unrelated server, which must never be fenced. */
@@ -107,7 +225,7 @@ function areRelated(known: SourceServer, other: SourceServer): boolean {
     ['master_replid', 'master_replid2']
       .flatMap((field) => info.get(field) ?? [])
       .filter((id) => /[^0]/.test(id));
-  const nodeId = other.nodes.find(({ flags }) => flags.has('myself'))?.id;
+  const nodeId = nodeIdOf(other);
   return (
     known.nodes.some(({ id }) => id === nodeId) ||
     histories(known).some((id) => histories(other).includes(id))

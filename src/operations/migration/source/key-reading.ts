@@ -1,50 +1,63 @@
-/** Reads keys by SCAN and DUMP, which every server and managed service offers. */
+/** Reads the keys of all masters of a side by SCAN and DUMP, which every server and managed service offers. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { sameAddress, type HostAndPort } from '../../../client/address.js';
 import { keyCountsIn } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Words } from '../../backup/taking/servers.js';
 import type { Shards, Side } from '../side.js';
+import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-reader.js';
 
-const SCAN_COUNT = 1000;
-/** The number of values that are read together adapts to their size. */
-const PAGE_BYTES = 4 * 1024 * 1024;
+const MAX_PAGE_KEYS = 1000;
 const FIRST_PAGE_KEYS = 16;
+/** What a key is assumed to take in the reply of SCAN. */
+const NAME_BYTES = 256;
 
-export interface DumpedKey {
-  readonly payload: string;
-  /** Unix time in milliseconds, as digits; `-1` for none. */
-  readonly expiresAt: string;
+export interface KeyPage {
+  /** The index of the master that holds the keys. Those without slots come after the owners. */
+  readonly shard: number;
+  readonly database: number;
+  readonly keys: readonly string[];
 }
 
 export class KeyReader {
+  /** The number of values that this process holds together adapts to their size. */
   private pageKeys = FIRST_PAGE_KEYS;
+  private readonly readers: readonly ValueReader[];
 
   private constructor(
     readonly shards: Shards,
     private readonly links: readonly TargetLink[],
-  ) {}
+  ) {
+    this.readers = links.map((link) => new ValueReader(link));
+  }
 
-  static async with<Result>(side: Side, use: (reader: KeyReader) => Promise<Result>): Promise<Result> {
+  /** @param masters further masters to scan, if they own no slot */
+  static async with<Result>(
+    side: Side,
+    use: (reader: KeyReader) => Promise<Result>,
+    masters: readonly { readonly address: HostAndPort }[] = [],
+  ): Promise<Result> {
     const shards = await side.shards();
-    return await side.withLinks(shards, async (links) => {
-      // Reading every key would disturb the order of eviction. Redis 7.0 lacks the command.
-      for (const link of links) await link.ask(['CLIENT', 'NO-TOUCH', 'ON']);
-      return await use(new KeyReader(shards, links));
+    const others = masters.filter(
+      ({ address }) => !shards.masters.some((owner) => sameAddress(owner.address, address)),
+    );
+    return await side.withLinks([...shards.masters, ...others], async (links) => {
+      const reader = new KeyReader(shards, links);
+      await Promise.all(reader.readers.map((each) => each.open()));
+      return await use(reader);
     });
   }
 
   /** A key may come twice. @param purpose what the caller reads of each page */
-  async *pages(
-    purpose: 'names' | 'values' = 'values',
-  ): AsyncIterable<{ readonly database: number; readonly keys: readonly string[] }> {
-    for (const link of this.links) {
-      for (const database of keyCountsIn(await link.info('keyspace')).keys()) {
+  async *pages(purpose: 'names' | 'values' = 'values'): AsyncIterable<KeyPage> {
+    for (const [shard, reader] of this.readers.entries()) {
+      for (const database of keyCountsIn(await reader.link.info('keyspace')).keys()) {
         let cursor = '0';
         do {
-          const [reply] = await askIn(link, database, [['SCAN', cursor, 'COUNT', String(SCAN_COUNT)]]);
+          const count = Math.min(MAX_PAGE_KEYS, Math.floor(reader.budgetBytes / NAME_BYTES));
+          const [reply] = await reader.call(database, [['SCAN', cursor, 'COUNT', String(count)]]);
           const [next, found] = itemsOf(reply);
           for (const keys = itemsOf(found).map(textOf); keys.length > 0;)
-            yield { database, keys: keys.splice(0, purpose === 'names' ? SCAN_COUNT : this.pageKeys) };
+            yield { shard, database, keys: keys.splice(0, purpose === 'names' ? count : this.pageKeys) };
           cursor = textOf(next);
         } while (cursor !== '0');
       }
@@ -53,29 +66,31 @@ export class KeyReader {
 
   /** Null for a key that does not exist. */
   async dump(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
-    const dumps = (await this.ask(database, keys, 'DUMP', 'PEXPIRETIME')).map(([payload, expiresAt]) =>
-      payload === '' || expiresAt === '-2' ? null : { payload, expiresAt },
-    );
-    const bytes = dumps.reduce((sum, dump) => sum + (dump?.payload.length ?? 0), 1);
+    const dumps = await this.atOwners(keys, (reader, own) => reader.read(database, own));
+    const bytes = dumps.reduce((sum, dump) => sum + (dump === null ? 0 : bytesOf(dump)), 1);
     this.pageKeys = Math.max(
       1,
-      Math.min(2 * this.pageKeys, SCAN_COUNT, Math.floor((PAGE_BYTES * keys.length) / bytes)),
+      Math.min(2 * this.pageKeys, MAX_PAGE_KEYS, Math.floor((MAX_REPLY_BYTES * keys.length) / bytes)),
     );
     return dumps;
   }
 
-  /** Sends commands for each key to its shard. Resolves to the texts of each key's replies. */
-  async ask(database: number, keys: readonly string[], ...names: readonly string[]): Promise<string[][]> {
-    const commands = this.links.map((): Words[] => []);
-    const places = keys.map((key) => {
-      const shard = this.shards.indexOf(key);
-      for (const name of names) commands[shard].push([name, key]);
-      return { shard, end: commands[shard].length };
-    });
-    const replies = await Promise.all(
-      this.links.map((link, shard) => askIn(link, database, commands[shard])),
+  /** Sends a command for each key to its shard. Resolves to the texts of the replies. */
+  ask(database: number, keys: readonly string[], command: string): Promise<string[]> {
+    return this.atOwners(keys, async (reader, own) =>
+      (
+        await reader.call(
+          database,
+          own.map((key) => [command, key]),
+        )
+      ).map(textOf),
     );
-    return places.map(({ shard, end }) => replies[shard].slice(end - names.length, end).map(textOf));
+  }
+
+  /** Whether each key exists. */
+  async has(database: number, keys: readonly string[]): Promise<boolean[]> {
+    if (this.shards.isCluster && database !== 0) return keys.map(() => false);
+    return (await this.ask(database, keys, 'EXISTS')).map((reply) => reply !== '0');
   }
 
   /** For each shard, the code of its function libraries by name. Null if a server does not list them. */
@@ -92,17 +107,21 @@ export class KeyReader {
     };
     return lists.map((list) => new Map(itemsOf(list).map(entryOf)));
   }
+
+  private async atOwners<Result>(
+    keys: readonly string[],
+    read: (reader: ValueReader, own: readonly string[]) => Promise<Result[]>,
+  ): Promise<Result[]> {
+    const keysByShard = this.readers.map((): string[] => []);
+    const places = keys.map((key) => {
+      const shard = this.shards.indexOf(key);
+      return { shard, index: keysByShard[shard].push(key) - 1 };
+    });
+    const results = await Promise.all(this.readers.map((reader, shard) => read(reader, keysByShard[shard])));
+    return places.map(({ shard, index }) => results[shard][index]);
+  }
 }
 
 export function mergedLibraries(shards: readonly ReadonlyMap<string, string>[] | null): Map<string, string> {
   return new Map(shards?.flatMap((libraries) => [...libraries]));
-}
-
-async function askIn(link: TargetLink, database: number, commands: readonly Words[]): Promise<WireReply[]> {
-  if (commands.length === 0) return [];
-  const all = database === 0 ? commands : [['SELECT', String(database)], ...commands, ['SELECT', '0']];
-  const replies = await link.askAll(all);
-  for (const [index, reply] of replies.entries())
-    if (reply.type === 'error') throw link.refusal(reply.text, all[index][0]);
-  return database === 0 ? replies : replies.slice(1, -1);
 }

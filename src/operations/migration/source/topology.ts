@@ -2,32 +2,34 @@
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
-import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes } from '../../../client/cluster-nodes.js';
-import { ClientConnection } from '../../../client/connection.js';
+import type { ClientPlatform } from '../../../client/connection.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
-import { fieldsOf, type Reply } from '../../../client/reply.js';
+import { fieldsOf } from '../../../client/reply.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
 import { answersOf, findMasters, type Source } from '../../backup/taking/masters.js';
 import { modeOf } from '../../backup/taking/server-state.js';
 import { Servers } from '../../backup/taking/servers.js';
 import { asMigrationError, refuse } from '../errors.js';
+import { confirmedHellos } from './sentinel-hellos.js';
 
-export type Topology = Pick<Source, 'mode' | 'seeds' | 'name'>;
+export interface Topology extends Pick<Source, 'mode' | 'seeds' | 'name'> {
+  /** Why the detection has fallen back to less knowledge. It is never recorded, so each step tries again. */
+  readonly gap?: string;
+}
+
 export type Login = Omit<Source, 'mode' | 'seeds'>;
 
 export interface Detection {
   readonly platform: Platform;
   readonly login: Login;
   readonly askMembers: (address: HostAndPort, info: InfoFields) => Promise<Topology>;
-  readonly onWarning: (text: string) => void;
 }
 
-/** Each sentinel announces itself every two seconds. */
-const HELLO_WAIT_MS = 3000;
-const OLDEST_MAJOR_VERSION = 7;
+const MIN_MAJOR_VERSION = 7;
 
 const topologyShape = v.object({
   mode: v.picklist(['server', 'sentinel', 'cluster']),
@@ -54,8 +56,8 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
       return sentinels.call(address, ['INFO']);
     });
     const info = infoFields(reply);
-    if (modeOf({ info }) === 'sentinel') return await sentinelGroup(detection, address, login.name);
-    if (Number.parseInt(info.get('redis_version') ?? '', 10) < OLDEST_MAJOR_VERSION)
+    if (modeOf({ info }) === 'sentinel') return await groupOfSentinel(detection, address);
+    if (Number.parseInt(info.get('redis_version') ?? '', 10) < MIN_MAJOR_VERSION)
       refuse(
         `${formatAddress(address)} is older than Redis 7.0. Upgrade it, or copy it with \`vedette serve --replicate-from\`.`,
       );
@@ -71,40 +73,112 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
       return { mode: 'cluster', seeds: [address, ...others], name: null };
     }
     if (infoFields(revision).has(REVISION_SECTION)) return await detection.askMembers(address, info);
-    const isMonitored = Array.isArray(subscribers) && subscribers[1] !== 0;
-    return (
-      (isMonitored ? await monitoringGroup(detection, address, info) : null) ?? {
-        mode: 'server',
-        seeds: [address],
-        name: null,
-      }
-    );
+    const isMonitored = Array.isArray(subscribers)
+      ? subscribers[1] !== 0
+      : / name=sentinel-/.test(
+          String(await servers.pipeline(address, [['CLIENT', 'LIST', 'TYPE', 'pubsub']])),
+        );
+    return isMonitored ? await monitoringGroup(detection, servers, address, info) : singleServer(address);
   } finally {
     servers.close();
     sentinels.close();
   }
 }
 
-/** Sentinels also know disconnected replicas and former masters. Until a failover ends, they list the replaced master only as the master. */
-export async function serversAtSentinels(platform: Platform, group: Source): Promise<HostAndPort[]> {
-  if (group.mode !== 'sentinel') return [];
-  const masters = await listAtSentinels(platform, group, 'MASTER');
-  return [...masters, ...(await listAtSentinels(platform, group, 'REPLICAS'))];
+/**
+ * A recorded Sentinel group or cluster is used again, because it finds its servers even if the one at the given address has failed.
+ * A recorded single server may have been a fallback, so it is detected anew.
+ */
+export async function redetect(
+  detection: Detection,
+  recorded: Topology,
+  detect: () => Promise<Topology>,
+): Promise<Topology> {
+  const { platform, login } = detection;
+  if (recorded.mode === 'cluster') return recorded;
+  if (recorded.mode === 'sentinel') {
+    const sentinels = new Servers(platform, login.sentinelCredentials, login.timeoutMs);
+    const pings = recorded.seeds.map((seed) => sentinels.pipeline(seed, [['PING']]).then(() => seed));
+    const answering = await Promise.any(pings).catch(() => null);
+    sentinels.close();
+    if (answering !== null) return await withPeers(detection, recorded, answering);
+  }
+  const present = await detect().catch((error: unknown) => {
+    if (asMigrationError(error).code !== 'UNAVAILABLE') throw error;
+    return recorded;
+  });
+  if (recorded.mode === 'server' || present.mode !== 'server') return present;
+  const names = recorded.seeds.map(formatAddress).join(', ');
+  return { gap: `The sentinels ${names} do not answer, so disconnected replicas are unknown.`, ...present };
 }
 
-async function listAtSentinels(
+/** The addresses at which a sentinel answers. */
+export async function sentinelsAmong(
+  { platform, login }: Detection,
+  addresses: readonly HostAndPort[],
+): Promise<HostAndPort[]> {
+  const servers = new Servers(platform, login.sentinelCredentials, login.timeoutMs);
+  const attempts = addresses.map(async (address) => {
+    const [reply] = await servers.pipeline(address, [['INFO', 'server']]);
+    return modeOf({ info: infoFields(reply) }) === 'sentinel' ? [address] : [];
+  });
+  return (await answersOf(attempts).finally(() => servers.close())).flat();
+}
+
+/** Credentials go only to sentinels that the operator has named or a server has confirmed. */
+export function confinedPlatform({
+  network,
+  timers,
+  clock,
+}: Platform): ClientPlatform & Pick<Platform, 'clock'> {
+  return { network, timers, clock, ignoresSentinelPeers: true };
+}
+
+/** Sentinels also know disconnected replicas and former masters. Until a failover ends, they list the replaced master only as the master. */
+export async function serversAtSentinels(
   platform: Platform,
   group: Source,
-  kind: 'MASTER' | 'REPLICAS' | 'SENTINELS',
+): Promise<{ listed: HostAndPort[]; remarks: string[] }> {
+  if (group.mode !== 'sentinel') return { listed: [], remarks: [] };
+  const attempts = group.seeds.map(async (seed) => ({
+    seed,
+    listed: await listAtSentinel(platform, group, seed, 'MASTER', 'REPLICAS'),
+    peers: await listAtSentinel(platform, group, seed, 'SENTINELS'),
+  }));
+  const answers = await answersOf(attempts);
+  if (answers.length === 0) await attempts[0];
+  const silent = group.seeds.filter((each) => !answers.some(({ seed }) => seed === each));
+  // A sentinel that is given by its name is listed by its address.
+  const hasUnconfirmed = answers.some(({ peers }) => peers.length >= group.seeds.length);
+  const unconfirmed = hasUnconfirmed
+    ? withoutSeeds(
+        group,
+        answers.flatMap(({ peers }) => peers),
+      )
+    : [];
+  const remarks = [
+    ...silent.map(
+      (each) => `The sentinel ${formatAddress(each)} does not answer, and may know further replicas.`,
+    ),
+    ...unconfirmed.map(
+      (each) =>
+        `The sentinel ${formatAddress(each)} is not asked, because the master does not confirm its address. If it is yours, add it to --from.`,
+    ),
+  ];
+  return { listed: answers.flatMap(({ listed }) => listed), remarks: [...new Set(remarks)] };
+}
+
+async function listAtSentinel(
+  platform: Platform,
+  group: Source,
+  sentinel: HostAndPort,
+  ...kinds: readonly ('MASTER' | 'REPLICAS' | 'SENTINELS')[]
 ): Promise<HostAndPort[]> {
   const sentinels = new Servers(platform, group.sentinelCredentials, group.timeoutMs);
   try {
-    const attempts = group.seeds.map((seed) =>
-      sentinels.call(seed, ['SENTINEL', kind, bytesFromText(group.name ?? '')]),
-    );
-    const answers = await answersOf(attempts);
-    return (answers.length > 0 ? answers : [await attempts[0]])
-      .flatMap(([reply]) => (kind !== 'MASTER' && Array.isArray(reply) ? reply : [reply]))
+    const name = bytesFromText(group.name ?? '');
+    return (await sentinels.call(sentinel, ...kinds.map((kind) => ['SENTINEL', kind, name])))
+      .flatMap((reply, index) => (kinds[index] !== 'MASTER' && Array.isArray(reply) ? reply : [reply]))
       .map(fieldsOf)
       .map((fields) => ({ host: fields?.get('ip') ?? '', port: Number(fields?.get('port')) }))
       .filter(({ port }) => port > 0 && port < 65536);
@@ -113,72 +187,61 @@ async function listAtSentinels(
   }
 }
 
-/** @param replid the history that its master must have */
-async function sentinelGroup(
+function singleServer(address: HostAndPort): Topology {
+  return { mode: 'server', seeds: [address], name: null };
+}
+
+async function groupOfSentinel(detection: Detection, sentinel: HostAndPort): Promise<Topology> {
+  const { platform, login } = detection;
+  const group: Topology = { mode: 'sentinel', seeds: [sentinel], name: login.name };
+  const masters = await findMasters(confinedPlatform(platform), { ...login, ...group });
+  masters.close();
+  return await withPeers(detection, { ...group, name: masters.description.name }, sentinel);
+}
+
+/** A sentinel learns its peers from hellos too, so the master must confirm them. Members of `vedette serve` use no hellos. */
+async function withPeers(
   { platform, login }: Detection,
+  group: Topology,
   sentinel: HostAndPort,
-  givenName: string | null,
-  replid?: string,
 ): Promise<Topology> {
-  const group: Source = { ...login, mode: 'sentinel', seeds: [sentinel], name: givenName };
-  const masters = await findMasters(platform, group);
-  try {
-    if (replid !== undefined && (await masters.read())[0].replid !== replid)
-      refuse('they name a master with other data');
-    const { name } = masters.description;
-    return {
-      mode: 'sentinel',
-      seeds: [sentinel, ...(await listAtSentinels(platform, { ...group, name }, 'SENTINELS'))],
-      name,
-    };
-  } finally {
-    masters.close();
-  }
+  const source: Source = { ...login, ...group };
+  const listed = withoutSeeds(source, await listAtSentinel(platform, source, sentinel, 'SENTINELS'));
+  if (listed.length === 0) return group;
+  const masters = await findMasters(confinedPlatform(platform), source);
+  const confirm = async (): Promise<HostAndPort[]> => {
+    const [master] = await masters.read();
+    if (master.info.has(REVISION_SECTION)) return listed;
+    const hellos = await confirmedHellos(platform, masters.servers, master.address);
+    return listed.filter((peer) => hellos.some(({ address }) => sameAddress(address, peer)));
+  };
+  // During a failover the peers stay unconfirmed, which each inventory reports.
+  const [peers = []] = await answersOf([confirm()]).finally(() => masters.close());
+  return { ...group, seeds: [...group.seeds, ...peers] };
+}
+
+function withoutSeeds({ seeds }: Source, addresses: readonly HostAndPort[]): HostAndPort[] {
+  return addresses.filter((each) => !seeds.some((seed) => sameAddress(seed, each)));
 }
 
 async function monitoringGroup(
-  detection: Detection,
+  { platform, login }: Detection,
+  servers: Servers,
   address: HostAndPort,
   info: InfoFields,
-): Promise<Topology | null> {
+): Promise<Topology> {
   try {
-    const [host, port, , , name] = (await nextHello(detection, address)).split(',');
-    if (name === undefined || !(Number(port) > 0 && Number(port) < 65536))
-      refuse('none has announced itself');
-    return await sentinelGroup(
-      detection,
-      { host, port: Number(port) },
-      textFromBytes(name),
-      info.get('master_replid'),
-    );
+    const hellos = await confirmedHellos(platform, servers, address);
+    const name = hellos.at(0)?.masterName ?? refuse('the server confirms none of their addresses');
+    const seeds = hellos.filter(({ masterName }) => masterName === name).map((hello) => hello.address);
+    const group: Topology = { mode: 'sentinel', seeds, name };
+    const masters = await findMasters(confinedPlatform(platform), { ...login, ...group });
+    const [master] = await masters.read().finally(() => masters.close());
+    return master.replid === info.get('master_replid') ? group : refuse('they name a master with other data');
   } catch (error) {
-    detection.onWarning(
+    const gap =
       `Sentinels monitor ${formatAddress(address)}, but cannot be used (${asMigrationError(error).message}). ` +
-        'To follow failovers and find disconnected replicas, give the address and the password of a sentinel.',
-    );
-    return null;
+      'To follow failovers and find disconnected replicas, give the address and the password of a sentinel.';
+    return { gap, ...singleServer(address) };
   }
-}
-
-/** Empty if none arrives. */
-function nextHello({ platform, login }: Detection, address: HostAndPort): Promise<string> {
-  return new Promise((resolve) => {
-    const connection = new ClientConnection(platform, {
-      address,
-      isOptional: true,
-      ...login.serverCredentials,
-    });
-    const limit = platform.timers.after(HELLO_WAIT_MS, () => connection.close());
-    let hello = '';
-    connection.on('ready', () => connection.subscribe([HELLO_CHANNEL]));
-    connection.on('message', (message: Reply) => {
-      if (!Array.isArray(message) || message[0] !== 'message') return;
-      hello = String(message[2]);
-      connection.close();
-    });
-    connection.on('close', () => {
-      limit.cancel();
-      resolve(hello);
-    });
-  });
 }

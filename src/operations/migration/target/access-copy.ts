@@ -2,12 +2,12 @@
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
-import { ReplyError } from '../../../client/reply.js';
+import { fieldsOf, ReplyError } from '../../../client/reply.js';
 import { partsOf, type Subject } from '../../../instance/administration/changes.js';
 import { accessRevisionOf } from '../../backup/taking/group-access.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { accessOfSource, SOURCE_QUESTIONS } from '../source/access.js';
+import { accessOfSource, isUnreadable, SOURCE_QUESTIONS } from '../source/access.js';
 import type { TargetState } from './state.js';
 
 const subjectsShape = v.array(v.custom<Subject>((value) => typeof value === 'string'));
@@ -21,6 +21,8 @@ export interface AccessPlan {
   /** Those that it does not have yet, and the users that the source has deleted. */
   readonly changes: readonly Change[];
   readonly remarks: readonly string[];
+  /** The remarks about users and settings in which the target may differ from the source. */
+  readonly gaps: readonly string[];
 }
 
 export async function planAccess(
@@ -39,8 +41,15 @@ export async function planAccess(
   );
   const shards = replies.map((each) => accessOfSource(each, hashes));
   const wanted = new Map(shards.toReversed().flatMap(({ assignments }) => assignments));
-  const present = new Map(accessOfSource(ofTarget, hashes).assignments);
   const copied = parseJson(state.first.subjects ?? '', subjectsShape) ?? [];
+  const present = new Map(accessOfSource(ofTarget, hashes).assignments);
+  // A copied setting that is missing from the assignments has returned to its default.
+  for (const subject of copied.filter((each) => present.has(each) && !wanted.has(each))) {
+    const { kind, name } = partsOf(subject);
+    const value = kind === 'setting' ? fieldsOf(replies[0][1])?.get(name) : undefined;
+    // The group must not promise less than by default.
+    if (value !== undefined) wanted.set(subject, [name === 'appendfsync' ? 'everysec' : value]);
+  }
   const differs = (subject: Subject): boolean => String(present.get(subject)) !== String(wanted.get(subject));
   const isOwn = (subject: Subject): boolean => present.has(subject) && !copied.includes(subject);
   const hasAllUsers = replies.every(([users]) => Array.isArray(users));
@@ -49,21 +58,24 @@ export async function planAccess(
   );
   const subjects = [...new Set([...copied, ...wanted.keys()])].filter((subject) => !isOwn(subject));
   const kept = [...wanted.keys()].filter((subject) => isOwn(subject) && differs(subject));
+  const ofSource = [...new Set(shards.flatMap(({ remarks }) => remarks))].map((text) => textFromBytes(text));
+  const ofKept = kept.map((subject) =>
+    textFromBytes(`The ${subject} of the source is not copied, because the target has its own.`),
+  );
   return {
     subjects,
     changes: subjects
       .filter((subject) => differs(subject) && (wanted.has(subject) || deleted.includes(subject)))
       .map((subject) => [subject, wanted.get(subject) ?? null]),
-    remarks: [
-      ...new Set(shards.flatMap(({ remarks }) => remarks)),
-      ...kept.map((subject) => `The ${subject} of the source is not copied, because the target has its own.`),
-    ].map((text) => textFromBytes(text)),
+    remarks: [...ofSource, ...ofKept],
+    gaps: [...ofSource.filter(isUnreadable), ...ofKept],
   };
 }
 
-export async function copyAccess(context: MigrationContext, state: TargetState): Promise<void> {
-  const { subjects, changes } = await planAccess(context, state);
-  if (changes.length === 0) return;
+/** Resolves to the gaps of the plan. */
+export async function copyAccess(context: MigrationContext, state: TargetState): Promise<readonly string[]> {
+  const { subjects, changes, gaps } = await planAccess(context, state);
+  if (changes.length === 0) return gaps;
   await state.update(0, { subjects: JSON.stringify(subjects) });
   const { masters } = state.shards;
   // The members of `vedette serve` pass a change on. Other servers need it one by one.
@@ -80,6 +92,7 @@ export async function copyAccess(context: MigrationContext, state: TargetState):
       context.onEvent({ event: 'warning', text });
     }
   }
+  return gaps;
 }
 
 function commandFor([subject, words]: Change): string[] {

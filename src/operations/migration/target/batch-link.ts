@@ -1,14 +1,23 @@
 /** The pipeline of batches to one target shard. Each batch names its predecessor, so a refused one stops all later ones. */
-import { CommandWriter } from '../../../base/resp/command-writer.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { CommandWriter, encodeCommand } from '../../../base/resp/command-writer.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
-import type { MigrationRecord } from '../../../instance/migration/record.js';
+import {
+  MIGRATION_COMMAND,
+  updateCommand,
+  type MigrationRecord,
+} from '../../../instance/migration/record.js';
+import { HEARTBEAT_MS, itemsOf, textOf } from '../../backup/restoring/target-link.js';
 import type { Servers } from '../../backup/taking/servers.js';
 import type { BatchSink } from '../copying/batches.js';
 import { MigrationError } from '../errors.js';
-import { targetError, updateCommand } from './state.js';
+import { targetError } from './state.js';
 
-const MOST_BATCHES_IN_FLIGHT = 8;
+const MAX_BATCHES_IN_FLIGHT = 8;
+const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit'];
+/** No server has lower limits. */
+const MIN_REQUEST_LIMIT_BYTES = 1024 * 1024;
 
 export class BatchLink implements BatchSink {
   private sentCount = 0;
@@ -17,34 +26,63 @@ export class BatchLink implements BatchSink {
   private readonly spare: CommandWriter[] = [];
   private readonly waiters: (() => void)[] = [];
   private failure: MigrationError | null = null;
+  /** For each unanswered request, whether it completes a batch. */
+  private readonly requests: boolean[] = [];
+  private readonly heartbeat: Timer;
 
   private constructor(
     private readonly name: string,
     private readonly connection: WireConnection,
     private readonly conditions: MigrationRecord,
+    private readonly maxPartBytes: number,
+    { platform }: Servers,
   ) {
+    // A source may prepare its snapshot for longer than the target's `timeout`.
+    this.heartbeat = platform.timers.every(HEARTBEAT_MS, () => {
+      if (this.requests.length === 0) this.request(encodeCommand(['PING']), false);
+    });
     this.readReplies().catch(({ message }: Error) =>
       this.end(new MigrationError('UNAVAILABLE', `${name}: ${message}`)),
     );
   }
 
   static open(servers: Servers, address: HostAndPort, conditions: MigrationRecord): Promise<BatchLink> {
-    return servers.openOwn(
-      address,
-      (connection) => new BatchLink(formatAddress(address), connection, conditions),
-    );
+    return servers.openOwn(address, async (connection) => {
+      const values = itemsOf(await connection.ask(['CONFIG', 'GET', ...REQUEST_LIMITS])).map(textOf);
+      const limitBytes = Math.min(Number(values[1]), Number(values[3])) || MIN_REQUEST_LIMIT_BYTES;
+      return new BatchLink(
+        formatAddress(address),
+        connection,
+        conditions,
+        Math.floor(limitBytes / 2),
+        servers,
+      );
+    });
   }
 
   /** Resolves when the bytes are copied. The target applies the writes and the changes atomically. */
   async send(batch: Buffer, changes: MigrationRecord = {}): Promise<void> {
-    await this.until(() => this.inFlight.length < MOST_BATCHES_IN_FLIGHT);
-    const expected = { failure: '', batch: String(this.sentCount++), ...this.conditions };
+    await this.until(() => this.inFlight.length < MAX_BATCHES_IN_FLIGHT);
+    const expected = {
+      failure: '',
+      batch: String(this.sentCount++),
+      // A server that has refused a part must not apply the rest.
+      ...(batch.length > this.maxPartBytes
+        ? { parts: String(Math.ceil(batch.length / this.maxPartBytes) - 1) }
+        : {}),
+      ...this.conditions,
+    };
     const words = updateCommand(expected, { batch: String(this.sentCount), ...changes });
+    let start = 0;
+    for (; batch.length - start > this.maxPartBytes; start += this.maxPartBytes) {
+      const part = new CommandWriter().begin(3).text(MIGRATION_COMMAND).text('PART');
+      part.bytes(batch, start, start + this.maxPartBytes);
+      this.request(part.buffer.subarray(0, part.length), false);
+    }
     const output = (this.spare.pop() ?? new CommandWriter()).begin(words.length + 1);
     for (const word of words) output.text(word);
-    this.inFlight.push(output.bytes(batch, 0, batch.length));
-    this.connection.write(output.buffer.subarray(0, output.length));
-    this.connection.silence.start();
+    this.inFlight.push(output.bytes(batch, start, batch.length));
+    this.request(output.buffer.subarray(0, output.length), true);
   }
 
   /** Resolves when the target has acknowledged all batches that were sent before. */
@@ -57,6 +95,12 @@ export class BatchLink implements BatchSink {
     this.end(new MigrationError('UNAVAILABLE', `${this.name}: the connection is closed`));
   }
 
+  private request(bytes: Buffer, endsBatch: boolean): void {
+    this.requests.push(endsBatch);
+    this.connection.write(bytes);
+    this.connection.silence.start();
+  }
+
   private async until(condition: () => boolean): Promise<void> {
     while (this.failure === null && !condition())
       await new Promise<void>((resolve) => this.waiters.push(resolve));
@@ -67,15 +111,16 @@ export class BatchLink implements BatchSink {
     for (;;) {
       const reply = await this.connection.readMessage();
       if (reply.type === 'error') return this.end(targetError(this.name, reply.text));
-      const output = this.inFlight.shift();
+      const output = this.requests.shift() === true ? this.inFlight.shift() : undefined;
       if (output !== undefined) this.spare.push(output.clear());
-      if (this.inFlight.length === 0) this.connection.silence.stop();
+      if (this.requests.length === 0) this.connection.silence.stop();
       for (const wake of this.waiters.splice(0)) wake();
     }
   }
 
   private end(failure: MigrationError): void {
     this.failure ??= failure;
+    this.heartbeat.cancel();
     this.connection.close();
     for (const wake of this.waiters.splice(0)) wake();
   }

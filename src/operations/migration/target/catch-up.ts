@@ -4,7 +4,7 @@ import type { MigrationContext } from '../context.js';
 import { TargetState } from './state.js';
 
 const POLL_MS = 5;
-const LONGEST_POLL_MS = 100;
+const MAX_POLL_MS = 100;
 /** Without a batch for this long, no follower is running. */
 const IDLE_MS = 2000;
 
@@ -27,10 +27,10 @@ export async function catchUp({
     const state = await TargetState.read(target, shards);
     if (state.hasReached(goal)) return { outcome: 'reached', state };
     const nowMs = clock.monotonicMs();
-    const batches = state.records.map(({ writer, batch }) => `${writer} ${batch}`).join();
+    const batches = state.records.map(({ writer, batch, keys }) => `${writer} ${batch} ${keys}`).join();
     if (batches !== progress) [progress, progressAtMs] = [batches, nowMs];
     if (nowMs - progressAtMs >= IDLE_MS) return { outcome: 'idle', state };
     if (nowMs - startMs >= Math.max(waitMs, 2 * IDLE_MS)) return { outcome: 'lagging', state };
-    await delay(timers, Math.min(POLL_MS + (nowMs - startMs) / 10, LONGEST_POLL_MS));
+    await delay(timers, Math.min(POLL_MS + (nowMs - startMs) / 10, MAX_POLL_MS));
   }
 }

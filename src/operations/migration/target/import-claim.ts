@@ -1,21 +1,41 @@
 /** The right of one process to write into the target. A later claim ends the earlier one, so two processes never interleave. */
 import { encodeCommands } from '../../../base/resp/command-writer.js';
-import { refusesClients, type MigrationRecord } from '../../../instance/migration/record.js';
+import {
+  cleared,
+  ID_LENGTH,
+  refusesClients,
+  type MigrationRecord,
+} from '../../../instance/migration/record.js';
 import { counted } from '../../monitoring/format.js';
-import { ID_LENGTH, type MigrationContext } from '../context.js';
+import type { TargetContext } from '../context.js';
 import { refuse } from '../errors.js';
 import type { Shards } from '../side.js';
-import { formatTopology } from '../source/topology.js';
-import { cleared, TargetState } from './state.js';
+import { COPY_FIELDS, Retention, RETENTION_FIELDS } from './retention.js';
+import { TargetState } from './state.js';
 
 export const EMPTYING = encodeCommands([['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
+
+const FUNCTION_FLUSH = encodeCommands([['FUNCTION', 'FLUSH']]);
+
+/** Null if the phase allows a copy. @param hasConsent the operator has given `--replace-copy` */
+export function phaseProblem({ first, keyCount }: TargetState, hasConsent: boolean): string | null {
+  if (first.phase === 'importing') return null;
+  if (refusesClients(first))
+    return first.phase === 'rolled-back'
+      ? 'The target has the data of a rollback. `vedette migrate abort` deletes them.'
+      : 'A rollback is incomplete. Run `vedette migrate rollback` again.';
+  if (keyCount > 0) return `The target has ${counted(keyCount, 'key')}, and a migration needs an empty one.`;
+  return first.phase === 'complete' && !hasConsent
+    ? `The target has completed a cutover from ${first.source}, and may have clients. To start another migration into it, add --replace-copy.`
+    : null;
+}
 
 export class ImportClaim {
   private readonly processId: string;
   private attempts = 0;
   private hasClaimed = false;
 
-  constructor(private readonly context: MigrationContext) {
+  constructor(private readonly context: TargetContext) {
     this.processId = context.platform.random.hex(ID_LENGTH);
   }
 
@@ -30,46 +50,62 @@ export class ImportClaim {
     );
   }
 
-  /** Closes the target to clients and to earlier writers. Returns its state, which only this process advances from now on. */
-  async take(state: TargetState): Promise<TargetState> {
-    const { source, target } = this.context;
+  /**
+   * Closes the target to clients and to earlier writers. Returns its state, which only this process advances from now on.
+   * @param origin the fields that identify the source, for shards that begin a migration
+   */
+  async take(state: TargetState, origin: MigrationRecord = {}): Promise<TargetState> {
+    const { platform, target } = this.context;
     this.attempts++;
-    const changes: MigrationRecord = {
-      phase: 'importing',
-      writer: this.writer,
-      batch: '0',
-      source: source.name,
-      topology: formatTopology(source.access),
-    };
+    const id =
+      (state.first.phase === 'importing' ? state.first.id : undefined) ?? platform.random.hex(ID_LENGTH);
+    const changes: MigrationRecord = { phase: 'importing', writer: this.writer, batch: '0', id };
     const ownKeys = state.records.reduce(
       (sum, { phase, keys }) => sum + (phase === 'importing' ? 0 : Number(keys)),
       0,
     );
     if (ownKeys > 0) refuse(`The target has ${counted(ownKeys, 'key')}, and a migration needs an empty one.`);
-    if (state.first.phase !== 'importing' && refusesClients(state.first))
-      refuse('The target has the data of a rollback.');
     await state.inOrder((shard, record) =>
       record.phase === 'importing'
         ? state.update(shard, changes, { writer: record.writer ?? '' })
-        : state.update(shard, { ...cleared(record), ...changes }, { keys: '0' }),
+        : state.update(shard, { ...cleared(record), ...origin, ...changes }, { keys: '0' }),
     );
     this.hasClaimed = true;
     return await TargetState.read(target, state.shards);
   }
 
-  /** Deletes the data of an earlier copy, together with its positions. */
-  async beginCopy(state: TargetState, source: Shards): Promise<void> {
+  retentionOf(state: TargetState): Retention {
+    return new Retention(this.context, state, this.conditions);
+  }
+
+  /**
+   * Makes room for a new full copy.
+   * @param keepsFormer false deletes the former copy
+   * @param fields further fields of the new copy
+   */
+  async beginCopy(
+    state: TargetState,
+    source: Shards,
+    keepsFormer: boolean,
+    fields: MigrationRecord,
+  ): Promise<void> {
     const changes = {
       copy: this.context.platform.random.hex(ID_LENGTH),
       layout: state.layoutWith(source),
       streams: String(source.masters.length),
+      ...fields,
     };
+    if (keepsFormer) await this.retentionOf(state).save();
     await state.inOrder((shard, record) =>
       state.update(
         shard,
-        { ...cleared(record, /^(position:|failure$|scanned$)/), ...changes },
+        {
+          ...cleared(record, COPY_FIELDS),
+          ...(keepsFormer ? {} : cleared(record, RETENTION_FIELDS)),
+          ...changes,
+        },
         this.conditions,
-        EMPTYING,
+        keepsFormer ? FUNCTION_FLUSH : EMPTYING,
       ),
     );
   }

@@ -2,18 +2,24 @@
  * The state of a migration, which the target's shards store. Every change is a compare-and-set. A change of all shards begins at
  * the first one, whose record decides between concurrent steps and tells an interrupted step how to go on.
  */
-import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
 import { formatAddress } from '../../../client/address.js';
 import { ReplyError } from '../../../client/reply.js';
 import {
   MIGRATION_COMMAND,
   parseRecord,
   refusesClients,
+  updateCommand,
   type MigrationRecord,
 } from '../../../instance/migration/record.js';
+import type { SweepAction } from '../../../instance/migration/retained-keys.js';
 import type { Position } from '../../backup/format/types.js';
-import { MigrationError, refuse } from '../errors.js';
+import { MigrationError, refuse, unavailable } from '../errors.js';
 import type { Shards, Side } from '../side.js';
+
+/** The value of `scanned` until a verification has found no difference. */
+export const UNVERIFIED = 'unverified';
+const REPLICA_WAIT_MS = 1000;
 
 export interface StreamPosition extends Position {
   /** The database that the stream has selected. */
@@ -24,14 +30,6 @@ export function positionField(stream: number, { replid, offset, database }: Stre
   return { [`position:${stream}`]: `${replid} ${offset} ${database}` };
 }
 
-export function updateCommand(expected: MigrationRecord, changes: MigrationRecord): string[] {
-  return [
-    MIGRATION_COMMAND,
-    'UPDATE',
-    ...[expected, changes].map((each) => bytesFromText(JSON.stringify(each))),
-  ];
-}
-
 /** The error for an error reply to the command MIGRATION. */
 export function targetError(name: string, reply: string): MigrationError {
   const [code] = reply.split(' ', 1);
@@ -40,10 +38,10 @@ export function targetError(name: string, reply: string): MigrationError {
     return new MigrationError(code, 'Another process has changed the state of the migration.');
   if (code === 'UNAPPLIED')
     return new MigrationError(code, `The target cannot apply ${text.slice(code.length + 1)}`);
-  if (text.startsWith('ERR unknown command'))
+  if (/^ERR unknown (sub)?command/i.test(text))
     return new MigrationError(
       'REFUSED',
-      `${name} cannot be the target of a migration, which needs a current release of Vedette.`,
+      `${name} cannot be the target of this step, which needs a current release of Vedette.`,
     );
   return new MigrationError(
     ['ERR', 'NOPERM', 'NOAUTH', 'OOM'].includes(code) ? 'REFUSED' : 'UNAVAILABLE',
@@ -95,6 +93,11 @@ export class TargetState {
     );
   }
 
+  /** Whether the keys of a former copy are still there, under other names. */
+  get hasRetainedKeys(): boolean {
+    return this.records.some(({ retained }) => retained !== undefined);
+  }
+
   /** The position of each target shard in the stream of a source shard; null until its full copy is complete. */
   positionsOf(stream: number): StreamPosition[] | null {
     const positions = this.records.flatMap((record) => {
@@ -111,7 +114,9 @@ export class TargetState {
         this.positionsOf(stream)?.every(
           ({ replid, offset }) => replid === master.replid && offset >= master.offset,
         ),
-      ) && this.first.layout === this.layoutWith(source)
+      ) &&
+      !this.hasRetainedKeys &&
+      this.first.layout === this.layoutWith(source)
     );
   }
 
@@ -125,13 +130,21 @@ export class TargetState {
     expected: MigrationRecord = {},
     batch?: Buffer,
   ): Promise<void> {
-    const record = this.records[shard];
-    const { phase = '', copy = '', operation = '' } = record;
-    const words = updateCommand({ phase, copy, operation, ...expected }, changes);
+    const words = this.commandFor(shard, expected, changes);
     await this.call(shard, batch === undefined ? words : [...words, batch.latin1Slice()]);
-    this.records[shard] = Object.fromEntries(
-      Object.entries({ ...record, ...changes }).filter(([, value]) => value !== ''),
-    );
+    this.noteChanges(shard, changes);
+  }
+
+  /** Renames or deletes keys all over a shard, and then changes its record as {@link update} does. */
+  async sweep(
+    shard: number,
+    action: SweepAction,
+    changes: MigrationRecord,
+    expected: MigrationRecord,
+  ): Promise<void> {
+    const [command, , ...records] = this.commandFor(shard, expected, changes);
+    while ((await this.call(shard, [command, 'SWEEP', ...records, action])) !== '1');
+    this.noteChanges(shard, changes);
   }
 
   /** Runs a change at the first shard, and then at the others. */
@@ -140,11 +153,34 @@ export class TargetState {
     await Promise.all(this.otherShards.map((shard) => change(shard, this.records[shard])));
   }
 
+  /** Waits until a failover can no longer revert the records. A durable group has ensured that before it replied. */
+  async awaitReplicas(): Promise<void> {
+    const timeoutMs = String(Math.ceil(Math.min(REPLICA_WAIT_MS, this.target.servers.timeoutMs / 2)));
+    for (const [shard, { address, replicas, info }] of this.shards.masters.entries()) {
+      if (replicas.length === 0 || info.has('durable_state')) continue;
+      // WAIT covers the writes of its own connection.
+      await this.update(shard, {});
+      if (Number(await this.call(shard, ['WAIT', String(replicas.length), timeoutMs])) < replicas.length)
+        unavailable(`a replica of ${formatAddress(address)} lags`);
+    }
+  }
+
   /** Lets clients write. */
   open(): Promise<void> {
     return this.inOrder(async (shard, record) => {
       if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '' });
     });
+  }
+
+  private commandFor(shard: number, expected: MigrationRecord, changes: MigrationRecord): string[] {
+    const { phase = '', copy = '', operation = '' } = this.records[shard];
+    return updateCommand({ phase, copy, operation, ...expected }, changes);
+  }
+
+  private noteChanges(shard: number, changes: MigrationRecord): void {
+    this.records[shard] = Object.fromEntries(
+      Object.entries({ ...this.records[shard], ...changes }).filter(([, value]) => value !== ''),
+    );
   }
 
   private get otherShards(): number[] {
@@ -164,9 +200,12 @@ export class TargetState {
   }
 }
 
-/** The changes that remove fields of a record. By default only `subjects` stays, so that a later migration updates the copied users. */
-export function cleared(record: MigrationRecord, names = /^(?!subjects$)/): MigrationRecord {
-  return Object.fromEntries(
-    Object.keys(record).flatMap((name) => (name !== 'keys' && names.test(name) ? [[name, '']] : [])),
-  );
+/** Whether the shards have all keys that the source had at some time. A later write may have failed. */
+export function isCompleteCopy(records: readonly MigrationRecord[]): boolean {
+  const [{ copy, scanned, streams = '1' }] = records;
+  if (copy === undefined || records.some((record) => record.copy !== copy)) return false;
+  if (scanned !== undefined)
+    return scanned !== UNVERIFIED || records.every(({ scanEnded }) => scanEnded !== undefined);
+  const fields = Array.from({ length: Number(streams) }, (_, stream) => `position:${stream}`);
+  return records.every((record) => fields.every((field) => field in record));
 }

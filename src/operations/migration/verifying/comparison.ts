@@ -1,4 +1,4 @@
-/** Compares two DUMP payloads by their content, whatever their encodings and versions. Pure. */
+/** Compares two values by their content, whatever their encodings and versions. Pure. */
 import { DEFAULT_ENCODING_LIMITS } from '../../../data/keyspace/encoding-limits.js';
 import { freePostponedBlocks } from '../../../data/keyspace/store/blocks.js';
 import { NEVER } from '../../../data/keyspace/store/time-queue.js';
@@ -7,7 +7,7 @@ import { FOOTER_BYTES } from '../../../data/rdb/format.js';
 import { Hash } from '../../../data/value-types/hash/hash.js';
 import { typeOf } from '../../../data/value-types/index.js';
 import { decodeDumpPayload } from '../../../engine/persistence/rdb/dump-payload.js';
-import type { DumpedKey } from '../source/key-reading.js';
+import type { DumpedKey } from '../source/value-reader.js';
 
 export type DifferenceKind = 'missing' | 'extra' | 'type' | 'value' | 'expiry';
 
@@ -38,8 +38,17 @@ export function differenceOf(
   source: DumpedKey | null,
   target: DumpedKey | null,
 ): DifferenceKind | null {
-  if (source?.payload.slice(0, -FOOTER_BYTES) !== target?.payload.slice(0, -FOOTER_BYTES)) {
-    const [wanted, found] = [source, target].map((dump) => dump && contentOf(nowMs, dump.payload));
+  const [first, second] = [source, target].map(bodyOf);
+  if (first !== second || first === undefined) {
+    // Pieces lack the settings of a stream's producers.
+    const isCompared = (item: string): boolean =>
+      (first !== undefined && second !== undefined) || !item.startsWith('["XCFGSET"');
+    const [wanted, found] = [source, target].map((dump) => {
+      const content = dump && contentOf(nowMs, dump);
+      return content?.type === 'stream'
+        ? { type: 'stream', items: content.items.filter(isCompared) }
+        : content;
+    });
     if (wanted === null) return found === null ? null : 'extra';
     if (found === null) return 'missing';
     if (wanted.type !== found.type) return 'type';
@@ -53,41 +62,76 @@ export function differenceOf(
   return Number(source?.expiresAt ?? 0) === Number(target?.expiresAt ?? 0) ? null : 'expiry';
 }
 
+/** Undefined for a value that was read in pieces. */
+function bodyOf(dump: DumpedKey | null): string | null | undefined {
+  return dump === null ? null : 'payload' in dump ? dump.payload.slice(0, -FOOTER_BYTES) : undefined;
+}
+
 /** Null for a hash whose fields have all expired. */
-function contentOf(nowMs: number, payload: string): Content | null {
-  const decoded = decodeDumpPayload(Buffer.from(payload, 'latin1'), DEFAULT_ENCODING_LIMITS, false);
-  if (!decoded.ok) return { type: 'unsupported', items: [payload] };
+function contentOf(nowMs: number, dump: DumpedKey): Content | null {
+  if ('commands' in dump) {
+    const { type, commands } = dump;
+    return canonical(type, type === 'hash' ? liveFieldsIn(commands, nowMs) : itemsIn(type, commands));
+  }
+  const decoded = decodeDumpPayload(Buffer.from(dump.payload, 'latin1'), DEFAULT_ENCODING_LIMITS, false);
+  if (!decoded.ok) return { type: 'unsupported', items: [dump.payload] };
   const value = decoded.content;
   try {
-    const type = typeOf(value).name;
-    const items = [...(type === 'hash' ? liveFieldsOf(value, nowMs) : itemsOf(value))];
-    return items.length === 0 ? null : { type, items: type === 'list' ? items : items.sort() };
+    const { name, commands } = typeOf(value);
+    return canonical(name, name === 'hash' ? liveFieldsOf(value, nowMs) : itemsIn(name, commands('', value)));
   } finally {
     value.free();
     while (freePostponedBlocks(Infinity));
   }
 }
 
-function* itemsOf(value: Value): Iterable<string> {
-  const { name, commands } = typeOf(value);
-  for (const words of commands('', value)) {
-    if (name === 'stream') {
+/** A scan may return an element twice. */
+function canonical(type: string, found: Iterable<string>): Content | null {
+  const all = [...found];
+  const items = type === 'list' ? all : all.sort().filter((item, at) => item !== all[at - 1]);
+  return items.length === 0 ? null : { type, items };
+}
+
+function* itemsIn(type: string, commands: Iterable<readonly string[]>): Iterable<string> {
+  for (const words of commands) {
+    if (type === 'stream') {
       const count = words[1] === 'CREATECONSUMER' ? undefined : STREAM_WORDS[words[0]];
-      if (count !== undefined) yield JSON.stringify(words.slice(0, count));
-    } else if (name === 'zset') {
-      // A listpack stores the score -0 as 0.
+      const keyIndex = words[0] === 'XGROUP' ? 2 : 1;
+      if (count !== undefined) yield JSON.stringify(words.slice(0, count).toSpliced(keyIndex, 1));
+    } else if (type === 'zset') {
+      // Servers format scores differently, and a listpack stores -0 as 0.
       for (let at = 2; at < words.length; at += 2)
-        yield `${words[at] === '-0' ? '0' : words[at]} ${words[at + 1]}`;
-    } else if (name === 'string') yield words[2].replace(HYPERLOGLOG_CACHE, '$1');
+        yield `${Number(words[at].replace('inf', 'Infinity'))} ${words[at + 1]}`;
+    } else if (type === 'string') yield words[2].replace(HYPERLOGLOG_CACHE, '$1');
     else yield* words.slice(2);
   }
+}
+
+function* liveFieldsIn(commands: readonly (readonly string[])[], nowMs: number): Iterable<string> {
+  const expiries = new Map(
+    commands.filter(([name]) => name === 'HPEXPIREAT').map((words) => [words[5], Number(words[2])]),
+  );
+  for (const words of commands.filter(([name]) => name === 'HMSET')) {
+    for (let at = 2; at < words.length; at += 2) {
+      const expiresAtMs = expiries.get(words[at]) ?? NEVER;
+      if (expiresAtMs === NEVER || expiresAtMs > nowMs)
+        yield fieldItem(expiresAtMs, words[at], words[at + 1]);
+    }
+  }
+}
+
+function fieldItem(expiresAtMs: number, field: string, value: string): string {
+  return `${expiresAtMs} ${field.length} ${field}${value}`;
 }
 
 function* liveFieldsOf(value: Value, nowMs: number): Iterable<string> {
   for (const fields = new Hash(value); fields.next();) {
     const { bytes, fieldStart, fieldEnd, valueStart, valueEnd, expiresAtMs } = fields;
     if (expiresAtMs !== NEVER && expiresAtMs <= nowMs) continue;
-    const field = bytes.latin1Slice(fieldStart, fieldEnd);
-    yield `${expiresAtMs} ${field.length} ${field}${bytes.latin1Slice(valueStart, valueEnd)}`;
+    yield fieldItem(
+      expiresAtMs,
+      bytes.latin1Slice(fieldStart, fieldEnd),
+      bytes.latin1Slice(valueStart, valueEnd),
+    );
   }
 }

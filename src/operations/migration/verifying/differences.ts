@@ -10,6 +10,7 @@ const TEXTS: Readonly<Record<Difference['kind'], string>> = {
   type: 'has different types',
   value: 'has different values',
   expiry: 'has different expiry times',
+  stray: 'is on a master of the source that does not own its slot',
   library: 'is a function library that differs',
 };
 
@@ -21,11 +22,12 @@ export function describeDifference(difference: Difference): string {
   return `${describeKey(difference)} ${TEXTS[difference.kind]}`;
 }
 
-export function expectEqual({ differenceCount, differences }: Verification): void {
+/** @param advice a sentence that names the next step */
+export function expectEqual({ differenceCount, differences }: Verification, advice: string): void {
   if (differenceCount === 0) return;
   const examples = differences.slice(0, 3).map(describeDifference).join(', ');
   throw new MigrationError(
     'DIFFERENT',
-    `The verification found ${counted(differenceCount, 'difference')}: ${examples}.`,
+    `The verification found ${counted(differenceCount, 'difference')}: ${examples}. ${advice}`,
   );
 }

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimulatedSentinels } from '../../../simulator/world/simulated-sentinels.js';
 import { encodeCommands } from '../../../../src/base/resp/command-writer.js';
-import type { MigrationRecord } from '../../../../src/instance/migration/record.js';
-import { updateCommand } from '../../../../src/operations/migration/target/state.js';
+import { updateCommand, type MigrationRecord } from '../../../../src/instance/migration/record.js';
 
 function target(...directives: string[]) {
   const world = new SimulatedSentinels();
@@ -64,6 +63,31 @@ test('a batch is applied only after its predecessor, and a failed one leaves its
     '1',
     { batch: '1', failure: expect.stringContaining('WRONGTYPE') },
   ]);
+});
+
+test('a sweep retains and restores all keys, also the expired ones and those of other databases', () => {
+  const { world, call, update } = target();
+  const many = Array.from({ length: 2500 }, (_, number) => `SET {x}${number} ${number}`);
+  update({}, { retained: 'id' }, ...many, 'SELECT 3', 'SET other 1');
+  const sweep = (action: string): void => {
+    for (let reply = '0'; reply !== '1'; reply = call(`MIGRATION SWEEP {} {"retention":"saved"} ${action}`))
+      expect(reply).toBe('0');
+  };
+  const digest = (): string => String(world.service('a').server.keyspace.size) + call('DEBUG DIGEST');
+  const before = digest();
+  sweep('retain');
+  update({}, {}, 'INCR expired', 'SET {x}1 new');
+  expect([call('GET expired'), call('GET {x}2')]).toEqual(['1', 'null']);
+  sweep('delete-others');
+  sweep('restore');
+  expect(digest()).toBe(before);
+  expect(call('MIGRATION SWEEP {"retained":"other"} {} retain')).toContain('CONFLICT');
+});
+
+test('the rest of a batch is not applied without its parts', () => {
+  const { call, update } = target();
+  expect(update({ parts: '1' }, {}, 'SET a 1')).toContain('CONFLICT');
+  expect(call('GET a')).toBe('null');
 });
 
 test('a batch has only writes that its user may send', () => {

@@ -1,0 +1,132 @@
+/** Finds out which commands a server refuses, whether they are renamed, disabled or denied to the user. Changes nothing. */
+import type { HostAndPort } from '../../../client/address.js';
+import type { WireConnection } from '../../../client/wire/wire-connection.js';
+import type { Words } from '../../backup/taking/servers.js';
+import { printable } from '../../monitoring/reading/member-text.js';
+import type { Side } from '../side.js';
+
+const KEY = 'vedette:probe';
+
+/** Each is harmless if it runs: it only reads, or has an invalid argument. */
+const SENT = {
+  PSYNC: ['PSYNC', '?', 'probe'],
+  REPLCONF: ['REPLCONF', 'capa', 'eof'],
+  'CONFIG GET': ['CONFIG', 'GET', 'min-replicas-to-write'],
+  'CONFIG SET': ['CONFIG', 'SET', 'vedette-probe', ''],
+  SCAN: ['SCAN', '0', 'COUNT', '1'],
+  DUMP: ['DUMP', KEY],
+  PEXPIRETIME: ['PEXPIRETIME', KEY],
+  EXISTS: ['EXISTS', KEY],
+  TYPE: ['TYPE', KEY],
+  EVAL: ['EVAL', 'return', '-1'],
+  MULTI: ['MULTI'],
+  EXEC: ['EXEC'],
+} as const satisfies Record<string, Words>;
+
+/** These are harmless too. They are queued if possible, because a server allocates statistics for each command that it runs. */
+const SPARED = {
+  SELECT: ['SELECT', '?'],
+  FLUSHDB: ['FLUSHDB', '?'],
+  FLUSHALL: ['FLUSHALL', '?'],
+  BGSAVE: ['BGSAVE', '?'],
+  SET: ['SET', KEY, '', '?'],
+  MSET: ['MSET', KEY, '', KEY],
+  RESTORE: ['RESTORE', KEY, '-1', ''],
+  PEXPIREAT: ['PEXPIREAT', KEY, '?'],
+  'FUNCTION LIST': ['FUNCTION', 'LIST', '?'],
+  'FUNCTION RESTORE': ['FUNCTION', 'RESTORE', '', '?'],
+  'CLIENT LIST': ['CLIENT', 'LIST', '?'],
+  'CLIENT UNBLOCK': ['CLIENT', 'UNBLOCK', '?'],
+} as const satisfies Record<string, Words>;
+
+/** A server checks a command when it queues it. Their transaction is never executed. */
+const QUEUED = {
+  'CONFIG REWRITE': ['CONFIG', 'REWRITE'],
+  UNLINK: ['UNLINK', KEY],
+  RPUSH: ['RPUSH', KEY, ''],
+  SADD: ['SADD', KEY, ''],
+  ZADD: ['ZADD', KEY, '?', ''],
+  HMSET: ['HMSET', KEY, '', '', ''],
+  HPEXPIREAT: ['HPEXPIREAT', KEY, '?', 'FIELDS', '1', ''],
+  XADD: ['XADD', KEY, '?', '', ''],
+  XSETID: ['XSETID', KEY, '?'],
+  XGROUP: ['XGROUP', 'CREATE', KEY, '', '?'],
+  XCLAIM: ['XCLAIM', KEY, '', '', '?', '?'],
+  GETRANGE: ['GETRANGE', KEY, '0', '0'],
+  LRANGE: ['LRANGE', KEY, '0', '0'],
+  SSCAN: ['SSCAN', KEY, '0'],
+  ZSCAN: ['ZSCAN', KEY, '0'],
+  HSCAN: ['HSCAN', KEY, '0'],
+  XRANGE: ['XRANGE', KEY, '-', '+'],
+} as const satisfies Record<string, Words>;
+
+export const DENIAL =
+  /\bNOPERM|unknown (sub)?command|not (allowed|supported|permitted|available)|unsupported|disabled|restricted/i;
+const CLOSED = 'not supported: it closes the connection';
+
+export type Probe = keyof typeof SENT | keyof typeof SPARED | keyof typeof QUEUED;
+export type Denials = ReadonlyMap<Probe, string>;
+
+const CHANGING_CONNECTION: readonly Probe[] = ['PSYNC', 'REPLCONF', 'MULTI'];
+
+export const PROBES = [SENT, SPARED, QUEUED].flatMap((table) => Object.keys(table)) as readonly Probe[];
+/** The commands for reading keys. */
+export const READS: readonly Probe[] = ['SCAN', 'DUMP', 'PEXPIRETIME', 'EXISTS', 'TYPE'];
+/** The commands with which a rollback writes into a fenced source. */
+export const FENCED_WRITES: readonly Probe[] = ['MULTI', 'EXEC', 'EVAL', 'CONFIG SET'];
+export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
+
+/** The reason for each command that any of the servers refuses. */
+export async function denialsAt(
+  side: Side,
+  servers: readonly { readonly address: HostAndPort }[],
+  probes = PROBES,
+): Promise<Denials> {
+  const lists = await Promise.all(servers.map(({ address }) => probeServer(side, address, probes)));
+  return new Map(lists.flat());
+}
+
+/** `A (reason), B (reason)`; null if none of the commands is refused. */
+export function describeDenials(denials: Denials, probes: readonly Probe[]): string | null {
+  const denied = probes.filter((probe) => denials.has(probe));
+  return denied.length === 0 ? null : denied.map((probe) => `${probe} (${denials.get(probe)})`).join(', ');
+}
+
+async function probeServer(
+  { servers }: Side,
+  address: HostAndPort,
+  probes: readonly Probe[],
+): Promise<[Probe, string][]> {
+  const denials: [Probe, string][] = [];
+  /** Resolves to false if the server refuses the transaction, without which queued commands would run. */
+  const probeAll = async (table: object, isQueued: boolean): Promise<boolean> => {
+    const left = (Object.entries(table) as [Probe, Words][]).filter(([probe]) => probes.includes(probe));
+    const useConnection = async (connection: WireConnection): Promise<boolean> => {
+      if (isQueued && (await errorOf(connection, ['MULTI'])) !== '') return false;
+      while (left.length > 0) {
+        const [[probe, words]] = left.splice(0, 1);
+        const error = await errorOf(connection, words);
+        // Providers word their refusals differently, whereas a server that has PSYNC objects to the offset.
+        const isDenied = DENIAL.test(error) || (probe === 'PSYNC' && /^ERR (?!.*integer)/.test(error));
+        if (isDenied && !error.includes('inside a transaction'))
+          denials.push([probe, printable(error.replace(/, with args.*/, ''))]);
+        if (error === CLOSED || CHANGING_CONNECTION.includes(probe)) break;
+      }
+      return true;
+    };
+    let isPossible = true;
+    while (isPossible && left.length > 0)
+      isPossible = await servers.openOwn(address, (own) => useConnection(own).finally(() => own.close()));
+    return isPossible;
+  };
+  await probeAll(SENT, false);
+  if (!(await probeAll({ ...SPARED, ...QUEUED }, true))) await probeAll(SPARED, false);
+  return denials;
+}
+
+function errorOf(connection: WireConnection, words: Words): Promise<string> {
+  return connection.ask(words).then(
+    (reply) => (reply.type === 'error' ? reply.text : ''),
+    () => CLOSED,
+  );
+}

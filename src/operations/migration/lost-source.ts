@@ -1,0 +1,75 @@
+/** `cutover --source-lost`: makes sure that the recorded source is silent, and leaves the target with one complete copy. */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import type { MigrationRecord } from '../../instance/migration/record.js';
+import type { MigrationContext } from './context.js';
+import { asMigrationError, refuse } from './errors.js';
+import type { FenceOptions } from './fencing.js';
+import { recordedAddresses } from './identity.js';
+import { parseTopology } from './source/topology.js';
+import { ImportClaim } from './target/import-claim.js';
+import { fallbackRecords } from './target/retention.js';
+import { isCompleteCopy, TargetState } from './target/state.js';
+
+/** Resolves to the state to open. @throws MigrationError */
+export async function prepareWithoutSource(
+  context: MigrationContext,
+  options: FenceOptions,
+): Promise<TargetState> {
+  const { source, target, onEvent } = context;
+  const state = await TargetState.read(target);
+  const { phase, aborted } = state.first;
+  if (aborted !== undefined || state.records.some((record) => record.phase === undefined))
+    refuse('The target has no complete copy. Empty it with `vedette migrate abort`.');
+  const records = phase === 'importing' ? fallbackRecords(state) : state.records;
+  const seedsOf = ({ topology }: MigrationRecord): readonly HostAndPort[] =>
+    parseTopology(topology)?.seeds ?? [];
+  await expectSilence(context, [...source.access.seeds, ...seedsOf(state.first), ...seedsOf(records[0])], '');
+  if (!options.ignoresUnreachable)
+    await expectSilence(
+      context,
+      [state.first, records[0]].flatMap(recordedAddresses),
+      ' If that server no longer belongs to the source, add --ignore-unreachable.',
+    );
+  if (phase === 'rolled-back' || phase === 'releasing')
+    onEvent({
+      event: 'warning',
+      text: 'The target lacks the writes that the source has accepted since the rollback.',
+    });
+  if (phase !== 'importing') return state;
+  if (!isCompleteCopy(records))
+    refuse(
+      'The full copy is not complete, so the target lacks keys. Restore the source and run `vedette migrate follow`, or delete the copy with `vedette migrate abort`.',
+    );
+  const failure = records.find((record) => record.failure !== undefined)?.failure;
+  if (failure !== undefined)
+    onEvent({ event: 'warning', text: `The copy ends at a write that has failed: ${failure}` });
+  if (!state.hasRetainedKeys) return state;
+  if (records !== state.records)
+    onEvent({
+      event: 'notice',
+      text: 'The new full copy is not complete, so the target returns to the former one.',
+    });
+  const claim = new ImportClaim(context);
+  const claimed = await claim.take(state);
+  await claim.retentionOf(claimed).settle();
+  return claimed;
+}
+
+async function expectSilence(
+  { source }: MigrationContext,
+  addresses: readonly HostAndPort[],
+  advice: string,
+): Promise<void> {
+  const answers = await Promise.all(
+    addresses.map((address) =>
+      source.servers.pipeline(address, [['PING']]).then(
+        () => true,
+        (error: unknown) => asMigrationError(error).code !== 'UNAVAILABLE',
+      ),
+    ),
+  );
+  if (answers.includes(true))
+    refuse(
+      `${formatAddress(addresses[answers.indexOf(true)])} still answers. --source-lost needs all servers and sentinels of the source stopped.${advice}`,
+    );
+}

@@ -1,0 +1,114 @@
+/**
+ * The masters of the source and their keys, as an inventory finds them. The copy follows only the owners of slots, so a
+ * verification that shared its view could not notice keys anywhere else.
+ */
+import { formatAddress } from '../../../client/address.js';
+import { keyCountIn, fieldsOfValue, type InfoFields } from '../../../client/info.js';
+import { answersOf } from '../../backup/taking/masters.js';
+import { counted } from '../../monitoring/format.js';
+import type { MigrationContext } from '../context.js';
+import { unavailable } from '../errors.js';
+import { openSlotAt, type Side } from '../side.js';
+import type { Inventory, SourceServer } from './inventory.js';
+
+export interface KeyCounts {
+  readonly keys: number;
+  /** Those without an expiry time, which two sides agree on even if only one deletes expired keys. */
+  readonly persistentKeys: number;
+  /** Changes with every write. */
+  readonly offsets: string;
+}
+
+export class Census {
+  /** In a cluster also those without slots. */
+  readonly masters: readonly SourceServer[];
+
+  constructor(readonly inventory: Inventory) {
+    const { servers } = inventory;
+    this.masters =
+      servers[0].nodes.length === 0
+        ? [servers[0]]
+        : servers.filter(({ info }) => info.get('role') === 'master');
+  }
+
+  /** @throws MigrationError while a slot is moving */
+  static async take({ source }: MigrationContext): Promise<Census> {
+    const census = new Census(await source.inventory());
+    const problem = census.openSlotProblem();
+    return problem === null ? census : unavailable(problem);
+  }
+
+  openSlotProblem(): string | null {
+    const openSlot = this.masters
+      .flatMap(({ address, nodes }) => nodes.map((node) => openSlotAt(address, node)))
+      .find(Boolean);
+    return openSlot === undefined
+      ? null
+      : `The source has an open slot: ${openSlot}. Let the move finish, or complete it with \`redis-cli --cluster fix\`, and try again.`;
+  }
+
+  /** Whether the same processes have the same slots. */
+  isSameAs(other: Census): boolean {
+    const describe = ({ masters }: Census): string[] =>
+      masters
+        .map(
+          ({ info, nodes }) =>
+            `${info.get('run_id')} ${nodes.find(({ flags }) => flags.has('myself'))?.slots.join()}`,
+        )
+        .sort();
+    return describe(this).join() === describe(other).join();
+  }
+
+  count(source: Side): Promise<KeyCounts> {
+    return countKeys(source, this.masters);
+  }
+
+  /** Why a target with fewer keys cannot be used. */
+  describeShortfall(sourceKeys: number, targetKeys: number): string {
+    const advice =
+      this.masters[0].nodes.length === 0
+        ? '`vedette migrate verify` names the differences.'
+        : 'A master may hold keys of a slot that it does not own, which `vedette migrate verify` names and `redis-cli --cluster fix` moves.';
+    return `The source's masters have ${counted(sourceKeys - targetKeys, 'key')} more than the target. ${advice}`;
+  }
+}
+
+export async function countKeys(
+  side: Side,
+  masters: readonly Pick<SourceServer, 'address'>[],
+): Promise<KeyCounts> {
+  const infos = await Promise.all(
+    masters.map(({ address }) => side.info(address, 'keyspace', 'replication')),
+  );
+  const keys = infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+  return {
+    keys,
+    persistentKeys: infos.reduce((rest, info) => rest - expiringKeysIn(info), keys),
+    offsets: infos.map((info) => info.get('master_repl_offset')).join(),
+  };
+}
+
+/** An abandoned move leaves its keys at a master that no stream covers. */
+export async function expectNoKeysWithoutSlots(
+  source: Side,
+  { nodes }: Pick<SourceServer, 'nodes'>,
+): Promise<void> {
+  const addresses = nodes.flatMap(({ flags, slots, isConnected, address }) =>
+    flags.has('master') && slots.length === 0 && isConnected ? (address ?? []) : [],
+  );
+  const holders = await answersOf(
+    addresses.map(async (address) => {
+      const info = await source.info(address, 'replication', 'keyspace');
+      return info.get('role') === 'master' && keyCountIn(info) > 0 ? [formatAddress(address)] : [];
+    }),
+  );
+  for (const name of holders.flat())
+    unavailable(`${name} has keys but no slots. \`redis-cli --cluster fix\` moves them.`);
+}
+
+function expiringKeysIn(info: InfoFields): number {
+  return [...info].reduce(
+    (sum, [name, value]) => sum + (/^db\d+$/.test(name) ? Number(fieldsOfValue(value).get('expires')) : 0),
+    0,
+  );
+}

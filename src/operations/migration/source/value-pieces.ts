@@ -1,0 +1,212 @@
+/** Reads a large value in pieces, as the commands that rebuild it. Under writes the pieces stem from different times. */
+import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { itemsOf, textOf } from '../../backup/restoring/target-link.js';
+import type { Words } from '../../backup/taking/servers.js';
+
+const FIRST_PIECE_ELEMENTS = 8;
+const MAX_PIECE_ELEMENTS = 1000;
+/** The framing of an element in a reply. */
+const FRAME_BYTES = 16;
+/** The key was deleted or replaced during the read. */
+const VANISHED = /^(WRONGTYPE|NOGROUP|ERR no such key)/;
+
+export const LENGTH_COMMANDS = {
+  string: 'STRLEN',
+  list: 'LLEN',
+  set: 'SCARD',
+  zset: 'ZCARD',
+  hash: 'HLEN',
+  stream: 'XLEN',
+} as const;
+
+export type PieceType = keyof typeof LENGTH_COMMANDS;
+
+export interface LargeValue {
+  readonly key: string;
+  readonly budgetBytes: number;
+  /** The average. */
+  readonly elementBytes: number;
+  ask(words: Words): Promise<WireReply>;
+  refusal(text: string, command: string): Error;
+}
+
+export function isPieceType(type: string): type is PieceType {
+  return Object.hasOwn(LENGTH_COMMANDS, type);
+}
+
+export async function readPieces(type: PieceType, value: LargeValue): Promise<string[][]> {
+  const reader = new PieceReader(value);
+  await reader[type]();
+  return reader.commands;
+}
+
+class PieceReader {
+  readonly commands: string[][] = [];
+  private readonly key: string;
+  private count: number;
+
+  constructor(private readonly value: LargeValue) {
+    this.key = value.key;
+    this.count = Math.min(FIRST_PIECE_ELEMENTS, this.fitting(value.elementBytes));
+  }
+
+  async string(): Promise<void> {
+    const { budgetBytes } = this.value;
+    let text = '';
+    for (let isLast = false; !isLast;) {
+      const piece = textOf(await this.call('GETRANGE', this.key, text.length, text.length + budgetBytes - 1));
+      text += piece;
+      isLast = piece.length < budgetBytes;
+    }
+    this.commands.push(['SET', this.key, text]);
+  }
+
+  async list(): Promise<void> {
+    for (let start = 0; ;) {
+      const elements = textsOf(await this.call('LRANGE', this.key, start, start + this.count - 1));
+      if (elements.length === 0) return;
+      this.add('RPUSH', elements, 1);
+      start += elements.length;
+    }
+  }
+
+  async set(): Promise<void> {
+    for await (const members of this.scan('SSCAN')) this.add('SADD', members, 1);
+  }
+
+  async zset(): Promise<void> {
+    for await (const pairs of this.scan('ZSCAN'))
+      this.add(
+        'ZADD',
+        pairs.map((_, at) => pairs[at ^ 1]),
+        2,
+      );
+  }
+
+  async hash(): Promise<void> {
+    const { key, value } = this;
+    let hasFieldExpiry = true;
+    for await (const pairs of this.scan('HSCAN')) {
+      this.add('HMSET', pairs, 2);
+      if (!hasFieldExpiry) continue;
+      const fields = pairs.filter((_, at) => at % 2 === 0);
+      const reply = await value.ask(['HPEXPIRETIME', key, 'FIELDS', String(fields.length)].concat(fields));
+      if (reply.type === 'error' && reply.text.startsWith('ERR unknown command')) hasFieldExpiry = false;
+      else
+        for (const [index, atMs] of textsOf(this.checked(reply, 'HPEXPIRETIME')).entries())
+          // A field that has expired since the scan gets a time in the past.
+          if (atMs !== '-1')
+            this.commands.push(['HPEXPIREAT', key, atMs === '-2' ? '1' : atMs, 'FIELDS', '1', fields[index]]);
+    }
+  }
+
+  async stream(): Promise<void> {
+    const { key, commands } = this;
+    for await (const entries of this.range('XRANGE', (start) => [key, start, '+', 'COUNT'])) {
+      for (const [id, fields] of entries) commands.push(['XADD', key, textOf(id)].concat(textsOf(fields)));
+      this.adapt(
+        entries.flatMap(([, fields]) => textsOf(fields)),
+        entries.length,
+      );
+    }
+    const info = fieldsOf(await this.call('XINFO', 'STREAM', key));
+    const lastId = info('last-generated-id');
+    if (commands.length === 0)
+      commands.push(['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y']);
+    commands.push([
+      ...['XSETID', key, lastId],
+      ...['ENTRIESADDED', info('entries-added'), 'MAXDELETEDID', info('max-deleted-entry-id')],
+    ]);
+    for (const group of itemsOf(await this.call('XINFO', 'GROUPS', key)).map(fieldsOf)) {
+      const name = group('name');
+      commands.push([
+        'XGROUP',
+        'CREATE',
+        key,
+        name,
+        group('last-delivered-id'),
+        'ENTRIESREAD',
+        group('entries-read') || '-1',
+      ]);
+      await this.consumersOf(name);
+    }
+  }
+
+  private async consumersOf(group: string): Promise<void> {
+    const { key, commands } = this;
+    for (const consumer of itemsOf(await this.call('XINFO', 'CONSUMERS', key, group)).map(fieldsOf))
+      commands.push(['XGROUP', 'CREATECONSUMER', key, group, consumer('name')]);
+    for await (const entries of this.range('XPENDING', (start) => [key, group, start, '+'])) {
+      for (const [id, consumer, idleMs, deliveries] of entries.map((entry) => entry.map(textOf))) {
+        const options = ['RETRYCOUNT', deliveries, 'FORCE'];
+        // An entry that XNACK has released has no consumer.
+        if (idleMs === '-1') commands.push(['XNACK', key, group, 'FAIL', 'IDS', '1', id, ...options]);
+        else commands.push(['XCLAIM', key, group, consumer, '0', id, 'IDLE', idleMs, 'JUSTID', ...options]);
+      }
+      this.adapt(entries.flat().map(textOf), entries.length);
+    }
+  }
+
+  /** Yields entries that begin with a stream id. @param wordsFrom the arguments before the count */
+  private async *range(
+    command: string,
+    wordsFrom: (start: string) => Words,
+  ): AsyncIterable<(readonly WireReply[])[]> {
+    for (let [start, isLast] = ['-', false]; !isLast;) {
+      const { count } = this;
+      const entries = itemsOf(
+        this.checked(await this.value.ask([command, ...wordsFrom(start), String(count)]), command),
+      ).map(itemsOf);
+      if (entries.length > 0) yield entries;
+      start = `(${textOf(entries.at(-1)?.[0])}`;
+      isLast = entries.length < count;
+    }
+  }
+
+  private async *scan(command: string): AsyncIterable<string[]> {
+    let cursor = '0';
+    do {
+      const [next, found] = itemsOf(await this.call(command, this.key, cursor, 'COUNT', this.count));
+      if (itemsOf(found).length > 0) yield textsOf(found);
+      cursor = textOf(next) || '0';
+    } while (cursor !== '0');
+  }
+
+  private add(command: string, words: readonly string[], wordsPerElement: number): void {
+    this.commands.push([command, this.key].concat(words));
+    this.adapt(words, words.length / wordsPerElement);
+  }
+
+  /** The elements of the last piece may be larger than the average. */
+  private adapt(words: readonly string[], elements: number): void {
+    const bytes = words.reduce((sum, word) => sum + word.length + FRAME_BYTES, 0);
+    this.count = Math.min(2 * this.count, this.fitting(Math.max(this.value.elementBytes, bytes / elements)));
+  }
+
+  /** A scan may return more elements than it was asked for. */
+  private fitting(elementBytes: number): number {
+    return Math.max(1, Math.min(MAX_PIECE_ELEMENTS, Math.floor(this.value.budgetBytes / 2 / elementBytes)));
+  }
+
+  private async call(
+    command: string,
+    ...words: readonly (string | number)[]
+  ): Promise<WireReply | undefined> {
+    return this.checked(await this.value.ask([command, ...words.map(String)]), command);
+  }
+
+  private checked(reply: WireReply, command: string): WireReply | undefined {
+    if (reply.type !== 'error') return reply;
+    if (VANISHED.test(reply.text)) return undefined;
+    throw this.value.refusal(reply.text, command);
+  }
+}
+
+function textsOf(reply: WireReply | undefined): string[] {
+  return itemsOf(reply).map(textOf);
+}
+
+function fieldsOf(reply: WireReply | undefined): (name: string) => string {
+  const texts = textsOf(reply);
+  return (name) => texts.find((_, at) => at % 2 === 1 && texts[at - 1] === name) ?? '';
+}

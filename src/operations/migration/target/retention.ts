@@ -1,0 +1,121 @@
+/**
+ * Keeps the former copy recoverable until a new one is complete. Each shard records its own stage, so any process that holds the
+ * claim can continue after an interruption, in either direction.
+ */
+import * as v from 'valibot';
+import { parseJson } from '../../../base/platform/json-shapes.js';
+import { encodeCommands } from '../../../base/resp/command-writer.js';
+import { cleared, ID_LENGTH, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
+import { formerName } from '../../../instance/migration/retained-keys.js';
+import type { TargetContext } from '../context.js';
+import { KeyReader } from '../source/key-reading.js';
+import { isCompleteCopy, type TargetState } from './state.js';
+
+/** The fields that describe the keys under their own names. */
+export const COPY_FIELDS = /^(position:\d+|failure|copy|layout|streams|scanned|scanEnded)$/;
+export const RETENTION_FIELDS = /^(retained\w*|retention)$/;
+const SOURCE_FIELDS = /^(source|topology|identity)$/;
+
+const functionsShape = v.array(v.string());
+
+/** The records of the copy that the target falls back to: the present one if it is complete, and otherwise the retained one. */
+export function fallbackRecords({ records }: TargetState): readonly MigrationRecord[] {
+  return isCompleteCopy(records)
+    ? records
+    : records.map((record) => (holdsFormerCopy(record) ? retainedFieldsOf(record) : record));
+}
+
+/** The name of a shard's key in the copy of {@link fallbackRecords}; null if it belongs to another copy. */
+export function nameInFallback({ records }: TargetState, shard: number): (key: string) => string | null {
+  const { retained, retention } = records[shard];
+  if (retained === undefined) return (key) => key;
+  if (retention === 'discarding' || isCompleteCopy(records))
+    return (key) => (formerName(retained, key) === null ? key : null);
+  return (key) => formerName(retained, key) ?? (retention === 'saved' ? null : key);
+}
+
+export class Retention {
+  /** @param conditions those of the claim */
+  constructor(
+    private readonly context: TargetContext,
+    private readonly state: TargetState,
+    private readonly conditions: MigrationRecord,
+  ) {}
+
+  /** Puts the complete copy aside, and deletes any incomplete one. The functions stay in place. */
+  async save(): Promise<void> {
+    const { context, state, conditions } = this;
+    if (isCompleteCopy(state.records)) await this.discard();
+    await state.inOrder(async (shard, { retention }) => {
+      if (retention === 'restoring') await this.restoreShard(shard);
+    });
+    const libraries = await KeyReader.with(context.target, (reader) => reader.libraries());
+    await state.inOrder(async (shard, record) => {
+      if (record.retention === 'saved') return await this.deleteNewCopy(shard, {});
+      if (record.retention === undefined) {
+        const fields = Object.entries(record).filter(
+          ([name]) => COPY_FIELDS.test(name) || SOURCE_FIELDS.test(name),
+        );
+        const changes: MigrationRecord = {
+          retained: context.platform.random.hex(ID_LENGTH),
+          retention: 'saving',
+          retainedFields: JSON.stringify(Object.fromEntries(fields)),
+          retainedFunctions: JSON.stringify([...(libraries?.[shard].values() ?? [])]),
+          ...cleared(record, COPY_FIELDS),
+        };
+        await state.update(shard, changes, conditions);
+      }
+      await state.sweep(shard, 'retain', { retention: 'saved' }, conditions);
+    });
+  }
+
+  /** Deletes the retained keys, if the new copy is complete. */
+  async discard(): Promise<void> {
+    const { state, conditions } = this;
+    if (!state.hasRetainedKeys || !isCompleteCopy(state.records)) return;
+    await state.awaitReplicas();
+    await state.inOrder(async (shard, record) => {
+      if (record.retained === undefined) return;
+      await state.update(shard, { retention: 'discarding' }, conditions);
+      await state.sweep(shard, 'delete-retained', cleared(record, RETENTION_FIELDS), conditions);
+    });
+  }
+
+  /** Leaves only the copy of {@link fallbackRecords}, which must be complete. */
+  async settle(): Promise<void> {
+    if (isCompleteCopy(this.state.records)) return await this.discard();
+    await this.state.inOrder(async (shard, record) => {
+      if (holdsFormerCopy(record)) await this.restoreShard(shard);
+    });
+  }
+
+  private async restoreShard(shard: number): Promise<void> {
+    const { state, conditions } = this;
+    const restoring: MigrationRecord = { retention: 'restoring' };
+    if (state.records[shard].retention === 'saved') await this.deleteNewCopy(shard, restoring);
+    else await state.update(shard, restoring, conditions);
+    await state.sweep(shard, 'restore', {}, conditions);
+    const record = state.records[shard];
+    const functions = parseJson(record.retainedFunctions ?? '', functionsShape) ?? [];
+    await state.update(
+      shard,
+      { ...cleared(record, RETENTION_FIELDS), ...retainedFieldsOf(record) },
+      conditions,
+      encodeCommands([['FUNCTION', 'FLUSH'], ...functions.map((code) => ['FUNCTION', 'LOAD', code])]),
+    );
+  }
+
+  private async deleteNewCopy(shard: number, changes: MigrationRecord): Promise<void> {
+    const { state, conditions } = this;
+    await state.update(shard, cleared(state.records[shard], COPY_FIELDS), conditions);
+    await state.sweep(shard, 'delete-others', changes, conditions);
+  }
+}
+
+function holdsFormerCopy({ retention }: MigrationRecord): boolean {
+  return retention !== undefined && retention !== 'discarding';
+}
+
+function retainedFieldsOf({ retainedFields = '' }: MigrationRecord): MigrationRecord {
+  return parseRecord(retainedFields) ?? {};
+}
