@@ -11,6 +11,8 @@ import { ROOT, TEST_FILES } from './suites.mjs';
 const PROCESSES = 2;
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');
 const BURSTS = 'test/simulation/bursts/bursts.test.ts';
+const MIGRATIONS = 'test/simulation/migration/random.test.ts';
+const MIGRATIONS_PER_PROCESS = 20;
 /** About the time of one burst. It only decides how many of them one process gets. */
 const BURST_MS = 1000;
 const MOST_BURSTS = 300;
@@ -20,9 +22,10 @@ const MOST_BURSTS = 300;
  * fraction of the cost. Whole members get what their own work needs: lists, folders, users and proxies.
  */
 const KINDS = [
-  { name: 'bursts', percent: 24, explore: exploreBursts },
+  { name: 'bursts', percent: 20, explore: exploreBursts },
   simulated(10, 'serve'),
   simulated(8, 'shards'),
+  { name: 'migrations', percent: 4, explore: exploreMigrations },
   { name: 'property tests (files)', percent: 10, explore: exploreProperties },
   ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(6, `${kind} --durable promised`)),
   simulated(4, 'serve --operator list-failures'),
@@ -90,6 +93,16 @@ async function exploreBursts(endMs) {
     const count = Math.min(Math.max(Math.ceil((endMs - Date.now()) / BURST_MS), 5), MOST_BURSTS);
     const { replay, output } = await runTests(BURSTS, { VEDETTE_BURSTS: count });
     result.runs += replay === null ? count : Number(/failed after (\d+) tests/.exec(output)?.[1] ?? 0);
+    if (replay !== null) result.replays.push(replay);
+  } while (Date.now() < endMs);
+  return result;
+}
+
+async function exploreMigrations(endMs) {
+  const result = { runs: 0, replays: [] };
+  do {
+    const { replay } = await runTests(MIGRATIONS, { VEDETTE_MIGRATIONS: MIGRATIONS_PER_PROCESS });
+    result.runs += MIGRATIONS_PER_PROCESS;
     if (replay !== null) result.replays.push(replay);
   } while (Date.now() < endMs);
   return result;

@@ -1,11 +1,24 @@
-/** Deliberate faults in the rule that only one side of a migration accepts writes. ../migration/migration.test.ts is the control. */
+/** Deliberate faults in a migration. The tests in ../migration/ are the controls of the scripted run. */
 import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
 import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
+import { CopyGuard } from '../../../src/operations/migration/copying/copy-guard.js';
+import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
+import { SourceIdentity } from '../../../src/operations/migration/identity.js';
+import { Rollback } from '../../../src/operations/migration/rollback.js';
 import { Side } from '../../../src/operations/migration/side.js';
+import { Census } from '../../../src/operations/migration/source/census.js';
+import { KeyReader } from '../../../src/operations/migration/source/key-reading.js';
+import { SourceSnapshots } from '../../../src/operations/migration/source/snapshots.js';
+import { Retention } from '../../../src/operations/migration/target/retention.js';
+import { TargetState } from '../../../src/operations/migration/target/state.js';
+import { CountCheck } from '../../../src/operations/migration/verifying/counts.js';
 import { MIGRATION_RECORD_PREFIX } from '../../../src/replication/stream-records.js';
+import type { Layout } from '../migration/deployments.js';
+import type { Rule } from '../migration/invariants.js';
 import { cutoverAfterTargetFailover } from '../migration/migration-world.js';
-import { patch, type Patch } from './patch.js';
+import { runMigration } from '../migration/random-migration.js';
+import { all, patch, type Patch } from './patch.js';
 
 const MUTATIONS: Record<string, () => Patch[]> = {
   'a migrating target accepts other writers': () => patch(MigrationTarget, 'refusal', () => () => null),
@@ -36,5 +49,141 @@ test.each(Object.entries(MUTATIONS))(
   async (_, apply) => {
     for (const each of apply()) onTestFinished(() => each.remove());
     await expect(cutoverAfterTargetFailover()).rejects.toThrow('one-writable-side');
+  },
+);
+
+interface RandomMutation {
+  readonly apply: () => Patch[];
+  readonly layouts: readonly Layout[];
+  readonly rule: Rule;
+}
+
+const MAX_SEEDS = 200;
+const skipped = () => (): Promise<void> => Promise.resolve();
+
+/** As in release 0.5.0: only the owners of slots are read, and nothing counts the keys. */
+const ignoreMovedKeys = (): Patch[] =>
+  all(
+    patch(Census, 'openSlotProblem', () => () => null),
+    patch(CountCheck, 'expectNoShortfall', skipped),
+    patch(ShardCopier, 'expectSettledSlots', skipped),
+    patch(
+      Side,
+      'shards',
+      (original) =>
+        async function (this: Side) {
+          const shards = await original.call(this);
+          return Object.assign(shards, { openSlot: null, states: shards.masters });
+        },
+    ),
+  );
+
+const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
+  'the fence overlooks a replica behind NAT': {
+    apply: () =>
+      patch(
+        Side,
+        'inventory',
+        (original) =>
+          async function (this: Side, earlier) {
+            return { ...(await original.call(this, earlier)), unreachable: [] };
+          },
+      ),
+    layouts: ['nat'],
+    rule: 'one-writable-side',
+  },
+  'a source that has restarted from an old snapshot replaces the copy': {
+    apply: () => patch(CopyGuard, 'expectReplaceable', skipped),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  'a new full copy deletes the former one first': {
+    apply: () => patch(CopyGuard, 'keepsFormer', () => () => Promise.resolve(false)),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  'keys that move to a master without slots count as deleted': {
+    apply: ignoreMovedKeys,
+    layouts: ['from-cluster'],
+    rule: 'complete-copy',
+  },
+  'any server counts as the recorded source': {
+    apply: () => patch(SourceIdentity, 'match', () => () => Promise.resolve('proven')),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  'a rollback accepts an unrelated target': {
+    apply: () =>
+      all(
+        patch(Rollback, 'expectOwnSource', skipped),
+        // Without its mark a fence belongs to any migration.
+        patch(
+          TargetState,
+          'update',
+          (original) =>
+            function (this: TargetState, shard, changes, ...rest) {
+              return original.call(this, shard, { ...changes, id: '' }, ...rest);
+            },
+        ),
+      ),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  "a rollback does not renew the source's snapshot": {
+    apply: () => patch(SourceSnapshots, 'renew', skipped),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  'a cutover without the source does not restore the retained copy': {
+    apply: () => patch(Retention, 'settle', skipped),
+    layouts: ['servers'],
+    rule: 'complete-copy',
+  },
+  'the verification skips some keys': {
+    apply: () =>
+      patch(
+        KeyReader,
+        'pages',
+        (original) =>
+          async function* (this: KeyReader, purpose) {
+            for await (const page of original.call(this, purpose))
+              yield purpose === 'names'
+                ? page
+                : { ...page, keys: page.keys.filter((key) => !key.endsWith('}0')) };
+          },
+      ),
+    layouts: ['servers'],
+    rule: 'true-verification',
+  },
+  'a cutover opens only the first shard': {
+    apply: () =>
+      patch(
+        TargetState,
+        'open',
+        () =>
+          function (this: TargetState) {
+            return this.update(0, { phase: 'complete', writer: '' });
+          },
+      ),
+    layouts: ['to-cluster'],
+    rule: 'way-out',
+  },
+};
+
+test.each(Object.entries(RANDOM_MUTATIONS))(
+  'a random migration breaks a rule if %s',
+  { timeout: 600_000 },
+  async (_, { apply, layouts, rule }) => {
+    const patches = apply();
+    let seed = 1;
+    try {
+      while (seed <= MAX_SEEDS && (await runMigration(seed, layouts)).violation !== rule) seed++;
+    } finally {
+      for (const each of patches.toReversed()) each.remove();
+    }
+    if (process.env.VEDETTE_TRACE === '1') console.log(`found by seed ${seed}`);
+    expect(seed, 'the first seed that breaks the rule').toBeLessThanOrEqual(MAX_SEEDS);
+    const control = await runMigration(seed, layouts);
+    expect(control.violation, control.log).toBeNull();
   },
 );
