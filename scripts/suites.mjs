@@ -64,7 +64,7 @@ export const PARTS = {
     'sentinel-libraries script-clients log-resumption tls-renewal',
   ),
   backups: within('integration/backup', 'drill places providers restore whole'),
-  migrations: within('integration/migration', 'steps sharding'),
+  migrations: within('integration/migration', 'steps sharding other-sources'),
   tools: within(
     'integration',
     'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
