@@ -61,6 +61,10 @@ export class FrameWriter {
     this.begin(number, Frame.Close, 0, 0);
   }
 
+  clientEnd(number: number): void {
+    this.begin(number, Frame.ClientEnd, 0, 0);
+  }
+
   position(number: number, position: number): void {
     this.begin(number, Frame.Position, position, 0);
   }

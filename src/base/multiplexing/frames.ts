@@ -17,7 +17,12 @@ export const enum Frame {
   Probe = 5,
   /** The next frames of the connection come on this subflow. They follow the first `size` bytes of its data, counted modulo 2^24. */
   Position = 6,
+  /** From version 2 on, and only from the side that has made the link: its client has closed its side. */
+  ClientEnd = 7,
 }
+
+/** The argument of SESSION SHARES and SESSION SHARE. */
+export type FrameVersion = 1 | 2;
 
 export const HEADER_BYTES = 8;
 const LONGEST_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;
@@ -41,6 +46,7 @@ export interface FrameHandler {
   onCreditFrame(number: number, bytes: number): void;
   onCloseFrame(number: number): void;
   onPositionFrame(number: number, position: number): void;
+  onClientEndFrame(number: number): void;
   onProbeFrame(): void;
   onInvalidFrame(problem: string): void;
 }
@@ -105,6 +111,8 @@ export class FrameReader {
       this.handler.onCreditFrame(number, size);
     } else if (kind === Frame.Close) {
       this.handler.onCloseFrame(number);
+    } else if (kind === Frame.ClientEnd) {
+      this.handler.onClientEndFrame(number);
     } else if (kind === Frame.Position) {
       this.handler.onPositionFrame(number, size);
     } else {
@@ -130,6 +138,7 @@ function isValid(kind: Frame, size: number): boolean {
     case Frame.Credit:
       return size > 0 && size <= LARGEST_WINDOW_BYTES;
     case Frame.Close:
+    case Frame.ClientEnd:
       return size === 0;
     case Frame.Position:
       return true;

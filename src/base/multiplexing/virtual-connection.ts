@@ -132,6 +132,16 @@ export class VirtualConnection implements Connection {
     this.link.flush();
   }
 
+  get announcesEnd(): boolean {
+    return this.link.version >= 2;
+  }
+
+  announceEnd(): void {
+    if (this.phase !== Phase.Open || !this.announcesEnd) return;
+    this.link.first.writer.clientEnd(this.number);
+    this.link.scheduleFlush();
+  }
+
   pause(): void {
     this.isPaused = true;
   }

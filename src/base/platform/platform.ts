@@ -77,6 +77,8 @@ export interface ConnectionHandler {
    * while input is unread may look the same; a write then fails.
    */
   onEnd(): void;
+  /** The peer has called {@link Connection.announceEnd}. This event may overtake the last data. */
+  onEndAnnounced?(): void;
   /** The connection is closed. Called exactly once, also after a failed connect and after `destroy`. */
   onClose(error: Error | null): void;
 }
@@ -110,6 +112,10 @@ export interface Connection {
   tryWrite?(bytes: Buffer, length: number, start?: number): number;
   /** A virtual connection collects its output until the end of the turn. This sends it at once. */
   sendNow?(): void;
+  /** Tells the server that the client behind a virtual connection has closed its side. Both directions stay open. */
+  announceEnd?(): void;
+  /** Whether the peer would call {@link announceEnd}. */
+  readonly announcesEnd?: boolean;
   /** Chunks may be longer than 64 KiB from now on. A value that two chunks divide has to be copied, and this makes that rarer. */
   readInLargeChunks?(): void;
   /** Stops reading from the peer. */

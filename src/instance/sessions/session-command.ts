@@ -2,6 +2,7 @@
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
+import type { FrameVersion } from '../../base/multiplexing/frames.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import { linkStateOf } from './link-states.js';
 import { tellCheckpoint } from './messages/listeners.js';
@@ -167,21 +168,25 @@ function links({ server, reply, needsAuthentication }: Client, request: Request)
     reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
 }
 
-/** Returns true if the answer is OK. */
-function answerShare(client: Client, request: Request): boolean {
+/** Returns the version of frames if the answer is OK. */
+function answerShare(client: Client, request: Request): FrameVersion | null {
   const { reply } = client;
+  const version = request.safeInteger(2);
   const refusal = client.needsAuthentication ? NOAUTH : client.server.sharedLinks.refusalFor(client);
-  const error = refusal ?? (request.safeInteger(2) === 1 ? null : 'ERR unknown version of frames');
-  if (error === null) reply.ok();
-  else reply.error(error);
-  return error === null;
+  if (refusal === null && (version === 1 || version === 2)) {
+    reply.ok();
+    return version;
+  }
+  reply.error(refusal ?? 'ERR unknown version of frames');
+  return null;
 }
 
 function share(client: Client, request: Request): void {
   const name = request.text(3);
-  if (!MARK.test(name) || request.count > 5) client.reply.error('ERR syntax error');
-  else if (request.count === 5 && request.text(4) !== client.server.runId) client.reply.error(WRONG_NODE);
-  else if (answerShare(client, request)) client.server.sharedLinks.share(client, name);
+  if (!MARK.test(name) || request.count > 5) return client.reply.error('ERR syntax error');
+  if (request.count === 5 && request.text(4) !== client.server.runId) return client.reply.error(WRONG_NODE);
+  const version = answerShare(client, request);
+  if (version !== null) client.server.sharedLinks.share(client, name, version);
 }
 
 function join(client: Client, request: Request): void {

@@ -39,6 +39,8 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   isClosed = false;
   /** The client has sent all that it will send. */
   hasEnded = false;
+  /** It had waited so long before its end that it has probably timed out. */
+  hasGivenUp = false;
   protected readonly queue: CommandQueue;
   protected readonly output: Output;
   protected readonly waits: WaitTimer;
@@ -49,7 +51,6 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   protected unreadBytes = 0;
   private readonly input: PacedInput;
-  private hasGivenUp = false;
   private linger: Timer | null = null;
 
   constructor(

@@ -96,6 +96,13 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.advance();
   }
 
+  override onEnd(): void {
+    super.onEnd();
+    // Each lane announces the end to its shard.
+    for (const lane of this.lanes.all) this.lanes.wake(lane);
+    this.advance();
+  }
+
   advance(): void {
     this.hasNews = true;
     if (this.isAdvancing) return;

@@ -63,6 +63,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   /** The start of a reply. It waits for its end, so that a broken link leaves no half reply at the client. */
   private readonly partial: ByteQueue;
   private scannedBytes = 0;
+  private hasAnnouncedEnd = false;
   /** The input that is still read without a pause; null until {@link readRest}. */
   private restBytes: number | null = null;
   /** Gets all input without a look, except the notices for a listener. */
@@ -107,6 +108,13 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   readRest(): void {
     this.restBytes ??= MOST_REST_BYTES;
     this.owner.onProgress();
+  }
+
+  /** The client has closed its side. An overloaded server must not let later commands overtake its writes. */
+  announceEnd(): void {
+    if (this.hasAnnouncedEnd) return;
+    this.hasAnnouncedEnd = true;
+    this.connection.announceEnd?.();
   }
 
   trim(): void {

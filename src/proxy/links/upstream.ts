@@ -1,6 +1,6 @@
 /** Keeps a client linked to the server that its route names: the states of a link, and the steps between them. */
 import type { Timer } from '../../base/platform/platform.js';
-import { Kind } from '../commands/kinds.js';
+import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../in-flight/settlement.js';
 import { StrandedCommands } from '../in-flight/stranded-commands.js';
@@ -14,6 +14,7 @@ import { Inquiry } from './inquiry.js';
 import { Leg, type LegOwner } from './leg.js';
 import { LinkSetup, type SetupOwner } from './link-setup.js';
 import { Patience } from './patience.js';
+import { UnsentWrites } from './unsent-writes.js';
 import type { EndCause } from './verdicts.js';
 
 type LinkState =
@@ -39,6 +40,8 @@ export interface UpstreamOwner {
   readonly isSlow: boolean;
   /** Whether the client has closed its side. */
   readonly hasEnded: boolean;
+  /** Whether it had waited so long before that it has probably timed out. */
+  readonly hasGivenUp: boolean;
   /** Called at the end of each event that does not come from the client. */
   advance(): void;
   /** @param lastReply sent after all others */
@@ -64,6 +67,7 @@ export class Upstream implements LegOwner, SetupOwner {
   private confirmation: Timer | null = null;
   private readonly session: ProxySession;
   private readonly patience: Patience;
+  private readonly unsentWrites: UnsentWrites;
   private readonly maySend = (): boolean => this.usableLeg !== null;
   /** An idle client that has written asks for its session, so that a loss of its writes is noticed. */
   private readonly returnIdle = (): void => {
@@ -76,6 +80,7 @@ export class Upstream implements LegOwner, SetupOwner {
   ) {
     const { context } = conversation;
     this.session = new ProxySession(conversation);
+    this.unsentWrites = UnsentWrites.of(conversation.route, context.platform.timers);
     this.patience = new Patience(context, () => {
       this.giveUp(`within ${context.settings.maxWaitMs} ms`);
       owner.advance();
@@ -111,7 +116,10 @@ export class Upstream implements LegOwner, SetupOwner {
   advance(): void {
     const { queue, replies } = this.conversation;
     if (this.stranded !== null && this.mustDrop(this.stranded)) return this.owner.close();
-    if (queue.sent < queue.tail || queue.hasSettled) this.usableLeg?.sendCommands(this.maySend);
+    if (this.owner.hasEnded && !queue.isEmpty) this.state.leg?.link.announceEnd();
+    if ((queue.sent < queue.tail || queue.hasSettled) && !this.unsentWrites.holds(this.owner))
+      this.usableLeg?.sendCommands(this.maySend);
+    if (this.owner.hasGivenUp) this.trackUnsentWrites();
     const leg = this.usableLeg;
     if (leg !== null) {
       if (leg.link.receivedBytes > this.conversation.context.knobs.proxyUnconfirmedBytes)
@@ -183,6 +191,7 @@ export class Upstream implements LegOwner, SetupOwner {
     const { leg } = this.state;
     if (leg !== null) this.session.end(leg.link);
     leg?.link.close();
+    this.unsentWrites.remove(this.owner);
     this.confirmation?.cancel();
     this.enter({ phase: 'closed', leg: null });
     this.patience.reset();
@@ -328,6 +337,14 @@ export class Upstream implements LegOwner, SetupOwner {
     const leg = this.usableLeg;
     if (stranded.areAnswered) this.stranded = null;
     return this.owner.hasEnded && leg !== null && stranded.wouldMoveWith(leg);
+  }
+
+  private trackUnsentWrites(): void {
+    const { queue } = this.conversation;
+    let number = queue.sent;
+    while (number < queue.tail && effectOf(queue.kindOf(number)) === Effect.None) number++;
+    if (number < queue.tail && this.state.phase !== 'closed') this.unsentWrites.add(this.owner);
+    else this.unsentWrites.remove(this.owner);
   }
 
   private awaitReturn(): void {

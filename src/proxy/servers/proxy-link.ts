@@ -67,6 +67,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
     this.input = new PacedInput(context.linkInputs, this.connection, this);
     this.link = new SharedLink(this.connection, platform, memory, this);
+    this.link.version = server.frameVersion;
   }
 
   get isClosed(): boolean {
@@ -141,7 +142,13 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
   onConnect(): void {
     // A name can lead to another server than it did for the proxy's own connection.
     const { runId } = this.server;
-    const share = ['SESSION', 'SHARE', '1', this.name, ...(runId === null ? [] : [runId])];
+    const share = [
+      'SESSION',
+      'SHARE',
+      String(this.link.version),
+      this.name,
+      ...(runId === null ? [] : [runId]),
+    ];
     this.handshake = new LinkHandshake(this.context, this.connection, share, (refusal) => {
       if (refusal !== null) return this.refuse(refusal);
       this.handshake = null;

@@ -7,6 +7,7 @@ import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import type { FrameVersion } from '../../base/multiplexing/frames.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { PROBE_PADDING } from '../../base/resp/observers.js';
@@ -63,6 +64,7 @@ export class WatchedServer {
 
   /** Whether the server has said that it takes a shared link from this proxy. */
   sharesLinks = false;
+  frameVersion: FrameVersion = 1;
   isVedette = false;
   isDurable = false;
   /** Whether it is durable, and of a release that can send messages again. */
@@ -316,6 +318,9 @@ export class WatchedServer {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
         this.noteDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
+    });
+    this.askToPrepare(connection, ['SESSION', 'SHARES', '2'], (reply) => {
+      this.frameVersion = reply === 'OK' ? 2 : 1;
     });
     for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, this.context.scripts.sources);

@@ -179,11 +179,16 @@ export class Client implements ConnectionHandler {
   commandMs = 0;
   infoRequests = 0;
 
+  readingStopped = false;
+  /** The unexecuted input at which a queued client is paused, if {@link readFurther} has raised it. */
+  extendedReadAheadBytes = 0;
+  /** A proxy has said that its own client has closed. */
+  isEndAnnounced = false;
+
   /** Number of open {@link holdReplies} calls. */
   private holds = 0;
   private mode: ReplyMode = 'on';
   private processing = false;
-  private readingStopped = false;
   /** The peer closed its side while a command was postponed or queued. The end of input is handled after that command. */
   private hasInputEnded = false;
 
@@ -275,6 +280,12 @@ export class Client implements ConnectionHandler {
     return this.reply.pendingBytes + this.heldBytes + (this.connection?.bufferedBytes ?? 0);
   }
 
+  /** Whether the application has closed this connection, or uses a proxy that would not say so. */
+  get mayHaveClosed(): boolean {
+    const isProxied = this.proxiedAddress !== null || this.session !== null;
+    return this.hasInputEnded || this.isEndAnnounced || (isProxied && this.connection?.announcesEnd !== true);
+  }
+
   onConnect(): void {
     throw new Error('accepted connections do not connect');
   }
@@ -289,6 +300,7 @@ export class Client implements ConnectionHandler {
     this.decoder.feed(chunk);
     this.server.beginTurn();
     this.lastInteractionMs = this.server.steadyNowMs;
+    this.queued?.onInput();
     this.processInput();
     this.decoder.retain();
     if (this.server.clients.measuresMemory) {
@@ -306,7 +318,8 @@ export class Client implements ConnectionHandler {
     const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
     if (
       this.waitList !== null &&
-      this.decoder.unreturnedBytes > this.server.knobs.clientQueuedReadAheadBytes &&
+      this.decoder.unreturnedBytes >
+        Math.max(this.server.knobs.clientQueuedReadAheadBytes, this.extendedReadAheadBytes) &&
       this.transaction === null
     ) {
       this.stopReading();
@@ -319,6 +332,13 @@ export class Client implements ConnectionHandler {
     } else if (this.decoder.unreturnedBytes > this.server.knobs.clientReadAheadBytes && !this.needsInput()) {
       this.stopReading();
     }
+  }
+
+  /** Reads up to so much more from a queued client that is paused, because its close shows only behind its input. */
+  readFurther(bytes: number): void {
+    this.extendedReadAheadBytes = this.decoder.unreturnedBytes + bytes;
+    this.readingStopped = false;
+    this.connection?.resume();
   }
 
   private stopReading(): void {
@@ -361,6 +381,11 @@ export class Client implements ConnectionHandler {
     else this.closeAfterReply = true;
   }
 
+  onEndAnnounced(): void {
+    this.isEndAnnounced = true;
+    this.queued?.updateBarrier();
+  }
+
   onClose(): void {
     // A proxy whose link has broken decides itself which commands run again.
     const isBrokenLink = (this.proxiedAddress !== null || this.session !== null) && !this.hasInputEnded;
@@ -380,12 +405,14 @@ export class Client implements ConnectionHandler {
     stalls.setExecuting(true);
     if (isResuming) this.processPostponed();
     const pipeline = Pipeline.take();
+    let isLoneRead = false;
     while (this.mayProceed()) {
       const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
         const { request, command } = pipeline;
         if (this.queued !== null && this.queued.skips(request, command)) continue;
         if (timing.lastTimeMs >= runQueue.sliceEndMs && runQueue.defers(this, request, command)) {
+          isLoneRead = command?.isReadOnly === true && decoder.unreturnedBytes === 0;
           decoder.putBack(request);
           break;
         }
@@ -402,7 +429,8 @@ export class Client implements ConnectionHandler {
     pipeline.release();
     stalls.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
     runQueue.endSlice(this);
-    if (this.waitList !== null) (this.queued ??= new QueuedInput(this)).onQueued();
+    if (this.waitList !== null) (this.queued ??= new QueuedInput(this)).onQueued(!isResuming && !isLoneRead);
+    else this.queued?.onDequeued();
     this.processing = false;
   }
 
@@ -440,6 +468,7 @@ export class Client implements ConnectionHandler {
     this.processInput(true);
     this.decoder.retain();
     if (this.waitList !== null) return;
+    this.extendedReadAheadBytes = 0;
     if (this.queued?.isAbandoned === true && !(this.awaitsLongArgument && this.postponed !== null))
       return this.close();
     if (this.readingStopped && this.needsInput()) {

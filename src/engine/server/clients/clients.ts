@@ -13,6 +13,7 @@ import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
 import { LargeRequests } from './large-requests.js';
 import { OwnTraffic } from './own-traffic.js';
+import { lookForCloses } from './queued-input.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
@@ -164,6 +165,7 @@ export class Clients {
     server.monitors.delete(client);
     server.pause.forget(client);
     server.runQueue.remove(client);
+    client.queued?.onDequeued();
     server.longArguments.forget(client);
     server.keyHolds.forget(client);
     server.discardTransaction(client);
@@ -295,6 +297,7 @@ export class Clients {
   cron(): void {
     const nowMs = this.server.steadyNowMs;
     this.admission.cron();
+    lookForCloses(this.server);
     for (const client of [...this.slowReaders]) this.checkOutputLimit(client);
     for (const client of this.byId.values()) {
       if (nowMs - client.lastInteractionMs > IDLE_INPUT_MS) client.decoder.releaseSpare();

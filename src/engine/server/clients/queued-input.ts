@@ -3,15 +3,20 @@
  *
  * If the client disconnects meanwhile, its writes still run, because applications send and close. The commands after the last write are
  * skipped: otherwise clients that time out and retry would keep the server overloaded. Earlier reads run, because a session numbers its
- * commands without gaps.
+ * commands without gaps. Until its writes have run, the client is a barrier for later commands (dispatch/write-barriers.ts).
  */
 import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout.js';
 import { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
+import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
 /** After fewer turns the server may merely have noticed a half-close late. */
 const TIMEOUT_TURNS = 4;
+/** A paused client that has had no slice for this long may have timed out. */
+const STARVED_MS = 100;
+/** So many paused clients at a time are read further. */
+const MAX_EXTENDED_CLIENTS = 16;
 
 /** Commands without the flag `readonly` whose effect, if any, ends with their connection. */
 const WITHOUT_LASTING_EFFECT: ReadonlySet<string> = new Set(
@@ -26,20 +31,58 @@ export class QueuedInput {
   sinceTurn = 0;
   /** The client has disconnected, and stays only until its queued writes have run. */
   isAbandoned = false;
+  /** Orders the last input of this client among that of others. */
+  arrival: number;
   /** The decoder's `consumedBytes` after the last command that must run. */
   private neededBytes = Infinity;
-  private isScanned = false;
+  /** The client's `totalBytesIn` when {@link neededBytes} was found. */
+  private scannedBytes = -1;
+  private isBarrier = false;
 
-  constructor(private readonly client: Client) {}
+  constructor(private readonly client: Client) {
+    this.arrival = client.server.runQueue.barriers.nextArrival();
+  }
 
-  onQueued(): void {
-    this.sinceTurn = this.client.server.runQueue.turns;
-    if (this.isAbandoned) this.scan();
+  /** Called before new input is executed. */
+  onInput(): void {
+    const { client, neededBytes } = this;
+    if (this.isBarrier) {
+      // A barrier keeps its place when a proxy confirms replies, or delivers the rest of what its client has sent before the close.
+      this.scan();
+      if (client.isEndAnnounced || this.neededBytes <= neededBytes) return;
+    }
+    this.onDequeued();
+    this.arrival = client.server.runQueue.barriers.nextArrival();
+  }
+
+  /**
+   * Called when the client is in the queue after a slice, or after new input.
+   * @param hasNewWrites the input is new, and may contain a write
+   */
+  onQueued(hasNewWrites: boolean): void {
+    const { runQueue } = this.client.server;
+    this.sinceTurn = runQueue.turns;
+    this.updateBarrier();
+    if (hasNewWrites && !this.isBarrier) runQueue.barriers.addRecent(this.client);
+  }
+
+  /** Called when the client has left the queue. */
+  onDequeued(): void {
+    this.client.server.runQueue.barriers.removeRecent(this.client);
+    this.setBarrier(false);
+  }
+
+  updateBarrier(): void {
+    const { client } = this;
+    if (client.waitList === null || !(this.isAbandoned || client.mayHaveClosed)) return;
+    this.scan();
+    this.setBarrier(this.neededBytes > client.decoder.consumedBytes);
   }
 
   /** The peer has closed its side. It may still be reading. */
   onEnd(): void {
     const { server, lastInteractionMs } = this.client;
+    this.updateBarrier();
     const waitedMs = server.steadyClock.nowMs() - lastInteractionMs;
     if (server.runQueue.turns - this.sinceTurn >= TIMEOUT_TURNS && waitedMs >= SHORTEST_CLIENT_TIMEOUT_MS)
       this.abandon();
@@ -48,23 +91,58 @@ export class QueuedInput {
   abandon(): void {
     if (this.isAbandoned) return;
     this.isAbandoned = true;
-    this.scan();
+    this.scannedBytes = -1;
+    this.updateBarrier();
     this.client.connection?.destroy();
   }
 
   /** Whether the command that the decoder has just consumed need not run. */
   skips(request: Request, named: Command | undefined): boolean {
-    return this.client.decoder.consumedBytes > this.neededBytes && isSkippable(request, named);
+    return (
+      this.isAbandoned && this.client.decoder.consumedBytes > this.neededBytes && isSkippable(request, named)
+    );
+  }
+
+  private setBarrier(isBarrier: boolean): void {
+    if (isBarrier === this.isBarrier) return;
+    const { barriers } = this.client.server.runQueue;
+    this.isBarrier = isBarrier;
+    if (isBarrier) barriers.addClosed(this.client);
+    else barriers.removeClosed(this.client);
   }
 
   private scan(): void {
-    const { decoder, server } = this.client;
+    const { decoder, server, totalBytesIn } = this.client;
     // The decoder does not look ahead before the login.
-    if (this.isScanned || !decoder.authenticated) return;
-    this.isScanned = true;
+    if (this.scannedBytes === totalBytesIn || !decoder.authenticated) return;
+    this.scannedBytes = totalBytesIn;
     this.neededBytes = endOfNeededInput(this.client);
-    if (this.neededBytes === decoder.consumedBytes) server.runQueue.reconsider(this.client);
+    if (this.isAbandoned && this.neededBytes === decoder.consumedBytes)
+      server.runQueue.reconsider(this.client);
   }
+}
+
+/** Periodic work: reads more of the paused clients that get no slices, to find out whether they have closed. */
+export function lookForCloses({
+  clients,
+  runQueue,
+  knobs,
+  steadyNowMs,
+  queryBufferLimitBytes,
+}: Server): void {
+  if (!runQueue.isActive) return;
+  const starved: Client[] = [];
+  let extendedBytes = 0;
+  for (const client of clients.all()) {
+    if (client.waitList === null) continue;
+    if (client.extendedReadAheadBytes > 0)
+      extendedBytes += client.mayHaveClosed ? client.decoder.unreturnedBytes : knobs.clientReadAheadBytes;
+    else if (client.readingStopped && steadyNowMs - client.lastInteractionMs >= STARVED_MS)
+      starved.push(client);
+  }
+  const count = Math.max(0, MAX_EXTENDED_CLIENTS - extendedBytes / knobs.clientReadAheadBytes);
+  const bytes = Math.min(knobs.clientReadAheadBytes, queryBufferLimitBytes / 2);
+  for (const client of starved.slice(0, count)) client.readFurther(bytes);
 }
 
 function isSkippable(request: Request, named: Command | undefined): boolean {
@@ -78,7 +156,9 @@ function isSkippable(request: Request, named: Command | undefined): boolean {
 }
 
 /** Infinity if the input cannot be decoded ahead. */
-function endOfNeededInput({ decoder, server }: Client): number {
+function endOfNeededInput({ decoder, server, postponed }: Client): number {
+  if (postponed !== null && !isSkippable(postponed, server.commands.findRequested(postponed)))
+    return Infinity;
   const request = new Request();
   const start = decoder.nextPosition;
   let position = start;

@@ -5,6 +5,7 @@
 import type { Connection, ConnectionHandler, Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
+import type { FrameVersion } from '../../../base/multiplexing/frames.js';
 import { SharedLink, type SharedLinkOwner } from '../../../base/multiplexing/shared-link.js';
 import type { Subflow } from '../../../base/multiplexing/subflow.js';
 import { NO_OWNER, VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
@@ -59,7 +60,7 @@ export class SharedLinks {
   }
 
   /** The next input of this client is frames. */
-  share(client: Client, name: string): void {
+  share(client: Client, name: string, version: FrameVersion): void {
     const { connection } = client;
     if (connection === null) return;
     const forget = (): void => {
@@ -67,7 +68,11 @@ export class SharedLinks {
       this.started.delete(name);
     };
     this.named.set(name, connection);
-    connection.handler = new Entrance(client, () => this.add(connection, client.user, name, forget), forget);
+    connection.handler = new Entrance(
+      client,
+      () => this.add(connection, client.user, name, version, forget),
+      forget,
+    );
   }
 
   /** The next input of this client is frames of a further connection of a link. Returns false if there is no such link. */
@@ -139,7 +144,13 @@ export class SharedLinks {
     return user.allowsEverything || (command !== undefined && acl.check(user, command, request, 0) === null);
   }
 
-  private add(connection: Connection, user: User, name: string, onClosed: () => void): void {
+  private add(
+    connection: Connection,
+    user: User,
+    name: string,
+    version: FrameVersion,
+    onClosed: () => void,
+  ): void {
     const { server } = this;
     const peer = addressOf(connection, 'remote');
     const owner: SharedLinkOwner = {
@@ -159,6 +170,7 @@ export class SharedLinks {
       },
     };
     const link = new SharedLink(connection, server.platform, this.memory, owner);
+    link.version = version;
     this.links.add(link);
     this.started.set(name, link);
     connection.handler = this.handlerOf(link, link.first);

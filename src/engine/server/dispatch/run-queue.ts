@@ -15,6 +15,7 @@ import type { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { FairQueue, type WaitList } from './fair-queue.js';
 import { OverloadMeter, type Overload } from './overload.js';
+import { WriteBarriers } from './write-barriers.js';
 
 /** No further data command begins in a turn after this time. Control commands and a master's stream each have as much again. */
 const TURN_MS = 8;
@@ -41,14 +42,15 @@ export class RunQueue {
   streamBudgetMs = TURN_MS;
   /** Counts the turns in which the queue was served. */
   turns = 0;
+  /** Commands do not run as they arrive. */
+  isActive = false;
   /** Changed by {@link setThrottled}. */
   isThrottled = false;
   readonly meter = new OverloadMeter();
+  readonly barriers = new WriteBarriers();
 
   private readonly control: ClientQueue = new FairQueue();
   private readonly data: ClientQueue = new FairQueue();
-  /** Commands do not run as they arrive. */
-  private isActive = false;
   private isScheduled = false;
   private isClosed = false;
   private rest: Timer | null = null;
@@ -172,6 +174,7 @@ export class RunQueue {
       propagation.endSharedUnit();
       this.flushUnlessClosed();
     }
+    this.barriers.endTurn();
     this.isScheduled = false;
     this.planNextTurn();
   };
@@ -186,15 +189,23 @@ export class RunQueue {
       const beforeMs = this.spentMs;
       this.controlList = queue === this.control ? list : null;
       for (const client of list.waiting) {
-        this.remove(client);
-        this.served = client;
-        this.server.beginTurn();
-        client.resume();
-        if (this.spentMs - beforeMs >= SLICE_MS) break;
+        const first = queue === this.data ? this.barriers.firstBefore(client) : client;
+        this.runSlice(first);
+        if (first !== client || this.spentMs - beforeMs >= SLICE_MS) break;
       }
-      list.servedMs += this.spentMs - beforeMs;
     }
     this.served = this.controlList = null;
+  }
+
+  private runSlice(client: Client): void {
+    const { spentMs } = this;
+    const list = client.waitList;
+    if (list === null) throw new Error('a client that is not queued has got a slice');
+    this.remove(client);
+    this.served = client;
+    this.server.beginTurn();
+    client.resume();
+    list.servedMs += this.spentMs - spentMs;
   }
 
   private planNextTurn(): void {

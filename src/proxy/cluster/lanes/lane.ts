@@ -108,6 +108,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.owner.hasEnded;
   }
 
+  get hasGivenUp(): boolean {
+    return this.owner.hasGivenUp;
+  }
+
   get isEmpty(): boolean {
     return this.parts.length === 0;
   }

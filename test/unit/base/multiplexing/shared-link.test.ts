@@ -289,6 +289,7 @@ describe('frames', () => {
       onCreditFrame: (number, size) => (story += `(credit ${number} ${size})`),
       onCloseFrame: (number) => (story += `(close ${number})`),
       onPositionFrame: (number, position) => (story += `(position ${number} ${position})`),
+      onClientEndFrame: (number) => (story += `(end ${number})`),
       onProbeFrame: () => (story += '(probe)'),
       onInvalidFrame: (problem) => (story += `(invalid: ${problem})`),
     });

@@ -1,7 +1,9 @@
 /** An overloaded server, with clients on sockets and on a proxy's shared link. */
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { OBSERVER_NAME } from '../../../../src/base/resp/observers.js';
 import type { Client } from '../../../../src/engine/server/clients/client.js';
+import { WatchedServer } from '../../../../src/proxy/servers/watched-server.js';
+import { patch } from '../../../simulation/mutations/patch.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup } from '../../../support/proxied-group.js';
 import { makeSlow } from '../../../support/slow-commands.js';
@@ -97,6 +99,109 @@ describe.each([MASTER, 'proxy'])('at %s', (target) => {
     sender.send(...times(100, ['KEYS', 'x'.repeat(50_000)]));
     expect(sender.take(100)).toEqual(times(100, []));
   });
+});
+
+describe('the write of a client that has closed', () => {
+  const LOCK = ['EVAL', "return redis.call('SET', KEYS[1], ARGV[1])", '1', 'lock', 'job'];
+  const REPORT = ['EVAL', 'return 1', '0'];
+  const ORDERS: Record<string, { writes: (string | string[])[]; waitMs: number; close?: 'reset' }> = {
+    'after a timeout': { writes: [LOCK], waitMs: 1000 },
+    immediately: { writes: [LOCK], waitMs: 0 },
+    'with a reset': { writes: [LOCK], waitMs: 1000, close: 'reset' },
+    'after a transaction': { writes: ['MULTI', LOCK, 'EXEC'], waitMs: 1000 },
+    'after a pipeline': { writes: [REPORT, 'GET lock', REPORT, 'SET lock job'], waitMs: 1000 },
+    'after more input than is read ahead': {
+      writes: [REPORT, ...times(100, ['SET', 'page', 'x'.repeat(4000)]), LOCK],
+      waitMs: 1000,
+    },
+  };
+
+  function expectCleanupLast(
+    job: VirtualClient,
+    cleaner: VirtualClient,
+    workers: VirtualClient[],
+    how: string,
+  ): void {
+    const { writes, waitMs, close } = ORDERS[how];
+    makeSlow('eval', SLOW_MS);
+    for (const worker of workers) worker.send(REPORT);
+    group.world.advance(100);
+    job.send(...writes);
+    group.world.advance(waitMs);
+    job.connection[close ?? 'end']();
+    group.world.advance(1);
+    expect(cleaner.call('DEL lock')).toBe(1);
+    for (const worker of workers) worker.take(1);
+    expect(cleaner.call('GET lock')).toBe(null);
+  }
+
+  describe.each([
+    [MASTER, MASTER],
+    ['proxy', 'proxy'],
+    ['proxy', MASTER],
+  ])('at %s runs before a cleanup at %s', (target, cleanupTarget) => {
+    test.each(Object.keys(ORDERS))('%s', (how) => {
+      expectCleanupLast(connect(target, 1)[0], connect(cleanupTarget, 1)[0], connect(target, 150), how);
+    });
+  });
+
+  test('runs before its cleanup if the proxy cannot announce the close', () => {
+    const applied = patch(
+      WatchedServer,
+      'noteMode',
+      (noteMode) =>
+        function (this: WatchedServer, info) {
+          Object.defineProperty(this, 'frameVersion', { get: () => 1, set: () => undefined });
+          noteMode.call(this, info);
+        },
+    );
+    onTestFinished(() => applied[0].remove());
+    group = new ProxiedGroup();
+    const [job, cleaner, ...workers] = connect('proxy', 150);
+    expect([...master().clients.all()].some(({ connection }) => connection?.announcesEnd)).toBe(false);
+    expectCleanupLast(job, cleaner, workers, 'after a timeout');
+  });
+
+  test('runs before its cleanup if it still waits in the proxy', () => {
+    const [job, cleaner] = connect('proxy', 2);
+    const workers = burst('proxy', 80);
+    // The proxy sends a login only when all earlier commands have their replies.
+    job.send(SLOW, 'HELLO 2', 'SET lock job');
+    group.world.advance(1000);
+    job.connection.end();
+    group.world.advance(1);
+    expect(cleaner.call('DEL lock')).toBe(1);
+    for (const worker of workers) worker.take(1);
+    expect(cleaner.call('GET lock')).toBe(null);
+  });
+
+  test('runs before its cleanup at a shard', () => {
+    const cluster = new ProxiedCluster();
+    makeSlow('eval', SLOW_MS);
+    const [job, cleaner, ...workers] = times(100, 0).map(() => cluster.connect());
+    for (const client of [job, cleaner, ...workers]) client.call('GET lock');
+    for (const worker of workers) worker.send(['EVAL', 'return 1', '1', 'lock']);
+    cluster.world.advance(100);
+    job.send(LOCK);
+    cluster.world.advance(1000);
+    job.connection.end();
+    cluster.world.advance(1);
+    expect(cleaner.call('DEL lock')).toBe(1);
+  });
+
+  test.each([MASTER, 'proxy'])(
+    'at %s delays others by its own duration, and not by the burst before it',
+    (target) => {
+      makeSlow('eval', SLOW_MS);
+      const [job, bystander, ...workers] = connect(target, 200);
+      for (const worker of workers) worker.send(REPORT);
+      group.world.advance(100);
+      job.send(LOCK);
+      job.connection.end();
+      group.world.advance(1);
+      expect(latencyMs(bystander, 'GET other')).toBeLessThan(5 * SLOW_MS);
+    },
+  );
 });
 
 test('queued commands run once when their shared link breaks', () => {
