@@ -15,6 +15,7 @@ import type { ClientConnection, ClientPlatform } from './connection.js';
 import { namedLogin, type Credentials } from './credentials.js';
 import { ClientError, reasonForNoAnswer, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
+import type { Reply } from './reply.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
 import { milliseconds, type OptionReaders, text, yesOrNo } from './options.js';
 import { tls, type TlsOptions } from './tls-options.js';
@@ -259,8 +260,18 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     address: HostAndPort,
     callback: (error: Error | null, connection: ClientConnection) => void,
   ): ClientConnection {
-    return checkMaster(this.platform, address, this.masterCredentials, this.masterTimeoutMs, callback);
+    return checkMaster(
+      this.platform,
+      address,
+      this.masterCredentials,
+      this.masterTimeoutMs,
+      callback,
+      (reply) => this.onRole(reply),
+    );
   }
+
+  /** Called with each reply to ROLE. */
+  protected onRole(_reply: Reply): void {}
 
   /**
    * Verifies the role of a master, even of one that is already watched.
@@ -287,10 +298,17 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     connection: ClientConnection,
     onLost: (reason: Error) => void,
   ): MasterWatch {
-    return new MasterWatch(this.platform, master.address, connection, this.livenessPing, (reason) => {
-      onLost(reason);
-      this.startRound();
-    });
+    return new MasterWatch(
+      this.platform,
+      master.address,
+      connection,
+      this.livenessPing,
+      (reason) => {
+        onLost(reason);
+        this.startRound();
+      },
+      (reply) => this.onRole(reply),
+    );
   }
 
   /** Returns a connection to the caller, and remembers it until its master must not be used any more. */

@@ -26,11 +26,13 @@ export function checkMaster(
   credentials: Credentials,
   timeoutMs: number,
   callback: (error: Error | null, connection: ClientConnection) => void,
+  onRole: (reply: Reply) => void = () => undefined,
 ): ClientConnection {
   const connection = new ClientConnection(platform, { address, ...credentials, connectTimeoutMs: timeoutMs });
   connection.ask(
     ['ROLE'],
     (error, reply) => {
+      if (error === null) onRole(reply);
       const problem = error ?? roleProblem(address, reply);
       if (problem !== null) connection.close(problem);
       callback(problem, connection);

@@ -9,11 +9,13 @@
  * - Configured sentinels stay in the list for ever. Discovered ones are added.
  * - An answer with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect
  *   clients. A majority of sentinels that were set up anew is followed.
+ * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts).
  * - A newer answer ends the use of the old master at once, before the new master is verified.
  */
 import { bytesFromText } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
+import { ConfirmedServers } from './confirmed-servers.js';
 import { credentialsFromText, passwordOption, type Password, type Credentials } from './credentials.js';
 import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
@@ -29,6 +31,7 @@ import type { MasterWatch } from './master-watch.js';
 import { NewestConfiguration } from './newest-configuration.js';
 import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
 import { QueryPool } from './query-pool.js';
+import type { Reply } from './reply.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
 import { SentinelList } from './sentinel-list.js';
 import { SentinelQuery } from './sentinel-query.js';
@@ -74,6 +77,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
   private readonly newest: NewestConfiguration;
+  /** Null without a password for the servers. */
+  private readonly confirmed: ConfirmedServers | null;
   /** The master in the hint that has started the present round, and the last sentinel that has repeated that hint. */
   private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
 
@@ -101,6 +106,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
     this.newest = new NewestConfiguration(machine.timers);
     this.list = new SentinelList(options.sentinels, machine.ignoresSentinelPeers);
+    this.confirmed = options.masterPassword === undefined ? null : new ConfirmedServers();
     this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
     this.subscriptions = new FailoverSubscriptions({
       platform,
@@ -157,6 +163,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
         masterName: this.masterName,
         list: this.list,
         newest: this.newest,
+        confirmed: this.confirmed,
         queryOf: (sentinel) => this.queries.of(sentinel.address),
         toReachable: this.toReachable,
         check: (address, callback) => this.check(address, callback),
@@ -201,6 +208,10 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   }
 
   // The master in use
+
+  protected override onRole(reply: Reply): void {
+    this.confirmed?.addNamedBy(reply);
+  }
 
   protected override isMasterMissing(): boolean {
     return this.current === null;

@@ -7,6 +7,7 @@ import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { ClientError } from './errors.js';
 import { roleProblem } from './master-check.js';
+import type { Reply } from './reply.js';
 
 export interface LivenessPing {
   readonly intervalMs: number;
@@ -28,6 +29,7 @@ export class MasterWatch {
     private readonly connection: ClientConnection,
     livenessPing: LivenessPing | undefined,
     private readonly onLost: (reason: Error) => void,
+    private readonly onRole: (reply: Reply) => void,
   ) {
     const closed = new ClientError('CLOSED', `${formatAddress(address)} closed the connection`);
     connection.once('close', (error) => this.lose(error ?? closed));
@@ -47,6 +49,7 @@ export class MasterWatch {
     if (this.connection.hasQuestions) return;
     this.connection.ask(['ROLE'], (error, reply) => {
       if (error !== null) return;
+      this.onRole(reply);
       const problem = roleProblem(this.address, reply);
       // An error reply such as BUSY or LOADING does not tell the role.
       if (problem instanceof ClientError) this.lose(problem);

@@ -7,6 +7,7 @@
  */
 import { textFromBytes } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
+import type { ConfirmedServers } from './confirmed-servers.js';
 import type { ClientConnection } from './connection.js';
 import type { Refusal, ResolvedMaster } from './discovery.js';
 import { ClientError } from './errors.js';
@@ -29,6 +30,8 @@ export interface SentinelRoundContext {
   readonly masterName: string;
   readonly list: SentinelList;
   readonly newest: NewestConfiguration;
+  /** Null if any server may be contacted. */
+  readonly confirmed: ConfirmedServers | null;
   queryOf(sentinel: ListedSentinel): SentinelQuery;
   /** Translates an announced address to one that this client can reach. */
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
@@ -59,6 +62,9 @@ export class SentinelRound {
   private readonly unasked: ListedSentinel[];
   private readonly addresses: HostAndPort[];
   private readonly outdated: Report[] = [];
+  /** The answers of discovered sentinels that name an unknown server. */
+  private readonly unconfirmed: Report[] = [];
+  private hasConfirmedAnswer = false;
   /** An answer that names the master in use, while the round still asks the other sentinels. */
   private confirming: Report | null = null;
   private check: ClientConnection | null = null;
@@ -87,7 +93,8 @@ export class SentinelRound {
   private askNext(): void {
     const sentinel = this.unasked.shift();
     if (sentinel === undefined) {
-      this.weighOutdated();
+      if (this.hasConfirmedAnswer || this.unconfirmed.length === 0) this.weighOutdated();
+      else this.followUnconfirmed();
       return;
     }
     this.asked = this.context.queryOf(sentinel);
@@ -106,6 +113,14 @@ export class SentinelRound {
 
   private consider(report: Report): void {
     const { context } = this;
+    const { sentinel, answer } = report;
+    if (sentinel.isConfigured) context.confirmed?.add(answer.master);
+    if (context.confirmed?.has(answer.master) === false) {
+      this.unconfirmed.push(report);
+      const text = `Names ${formatAddress(answer.master)}, which no configured sentinel and no verified server has named`;
+      return this.refuse(sentinel, new ClientError('BAD_ANSWER', text));
+    }
+    this.hasConfirmedAnswer = true;
     const objection = context.newest.objectionTo(report.answer);
     if (objection !== null) {
       this.outdated.push(report);
@@ -127,6 +142,19 @@ export class SentinelRound {
       () => context.newest.stopWaiting(),
       () => this.askNext(),
     );
+  }
+
+  /** No sentinel names a known server, so the configured ones are gone and the group has moved. Most of the others must agree. */
+  private followUnconfirmed(): void {
+    const { unconfirmed } = this;
+    const agreed = unconfirmed.find(
+      ({ answer }) =>
+        2 * unconfirmed.filter((other) => sameAddress(other.answer.master, answer.master)).length >
+        unconfirmed.length,
+    );
+    if (agreed === undefined) return this.weighOutdated();
+    this.context.confirmed?.add(agreed.answer.master);
+    this.consider(agreed);
   }
 
   /** Sentinels that are set up anew may have other addresses. They are listed only when their configuration is accepted. */

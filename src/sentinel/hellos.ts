@@ -1,6 +1,6 @@
 /**
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
- * configuration with the greatest epoch.
+ * configuration with the greatest epoch. Hellos are not authenticated, so sender-checks.ts and address-checks.ts verify what is new in them.
  */
 import { isLoopbackHost, isNumericAddress } from '../base/platform/numeric-address.js';
 import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
@@ -17,6 +17,7 @@ import type { Sentinel } from './sentinel.js';
 export type HelloContext = Pick<
   Sentinel,
   | 'addPeer'
+  | 'addressChecks'
   | 'announcedPort'
   | 'checkSoon'
   | 'events'
@@ -36,6 +37,7 @@ export type HelloContext = Pick<
   | 'removePeer'
   | 'resolver'
   | 'runReconfigurationScript'
+  | 'senderChecks'
   | 'store'
 >;
 
@@ -120,7 +122,21 @@ export class Hellos {
     if (known !== undefined && sender.ip === '') this.#process(master, hello, known);
     resolver.resolve(sender, (resolved) => {
       if (!this.sentinel.isWatched(master)) return;
-      this.#process(master, hello, resolved === null ? null : this.#findOrAddPeer(master, hello, resolved));
+      const peer = master.peers.get(hello.runId);
+      if (resolved === null) {
+        if (master.settings.authPass === '') this.sentinel.learnEpoch(hello.currentEpoch);
+      } else if (peer !== undefined && sameAddress(peer.address, resolved))
+        this.#process(master, hello, peer);
+      else this.#admit(master, hello, resolved);
+    });
+  }
+
+  #admit(master: MonitoredMaster, hello: Hello, sender: InstanceAddress): void {
+    this.sentinel.senderChecks.check(master, hello, sender, (trust) => {
+      const before = master.peers.get(hello.runId);
+      const peer = this.#findOrAddPeer(master, hello, sender);
+      if (peer !== before || trust === 'verified') peer.trust = trust;
+      this.#process(master, hello, peer);
     });
   }
 
@@ -129,16 +145,18 @@ export class Hellos {
     return host === this.sentinel.options.announceIp && port === this.sentinel.announcedPort;
   }
 
-  /** @param peer null if the sender's name does not resolve */
-  #process(master: MonitoredMaster, hello: Hello, peer: Peer | null): void {
+  #process(master: MonitoredMaster, hello: Hello, peer: Peer): void {
     this.sentinel.learnEpoch(hello.currentEpoch);
-    if (peer === null) return;
     peer.lastHelloReceivedMs = this.sentinel.nowMs();
     if (hello.configEpoch < master.configEpoch) return;
-    this.#findMasterAddress(master, hello, (address) => {
-      const isNewer = hello.configEpoch > master.configEpoch;
-      if (isNewer || this.#isOvertaken(master, hello, address))
-        this.#adoptConfiguration(master, peer, hello, address);
+    const applies = (address: InstanceAddress): boolean =>
+      this.sentinel.isWatched(master) &&
+      (hello.configEpoch > master.configEpoch || this.#isOvertaken(master, hello, address));
+    this.#findMasterAddress(master, hello, (named) => {
+      if (!applies(named)) return;
+      this.sentinel.addressChecks.confirm(master, peer, named, (address) => {
+        if (applies(address)) this.#adoptConfiguration(master, peer, hello, address);
+      });
     });
   }
 
@@ -214,6 +232,7 @@ export class Hellos {
       const other = master.peers.get(peer.runId);
       if (other === undefined || other === peer) continue;
       other.address = peer.address;
+      other.trust = 'unverified';
       other.useLink(peer.link);
       count++;
     }

@@ -2,7 +2,7 @@
 import { isWord } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf, ReplyType } from '../framing/reply-scanner.js';
-import type { RoleReport } from '../servers/role-report.js';
+import type { RoleReport } from '../../client/role-report.js';
 import { Effect, effectOf, Kind } from './kinds.js';
 
 /**

@@ -18,7 +18,7 @@ import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { FailoverNotices } from './failover-notices.js';
 import { LeaderSearch } from './leader-search.js';
-import type { RoleReport } from './role-report.js';
+import type { RoleReport } from '../../client/role-report.js';
 import type { Route } from './route.js';
 import { WatchedServer, type ServerWatcher } from './watched-server.js';
 

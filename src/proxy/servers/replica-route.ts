@@ -8,7 +8,7 @@ import { addressTranslation, formatAddress, type HostAndPort } from '../../clien
 import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import type { MasterRoute } from './master-route.js';
-import type { RoleReport } from './role-report.js';
+import type { RoleReport } from '../../client/role-report.js';
 import type { Route } from './route.js';
 import { WatchedServer, type ServerWatcher } from './watched-server.js';
 

@@ -13,7 +13,7 @@ import type { Timer } from '../../base/platform/platform.js';
 import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
-import { readRole, type RoleReport } from './role-report.js';
+import { readRole, type RoleReport } from '../../client/role-report.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** After this time the connection is made again, because TCP may need minutes to notice that a path works again. */

@@ -77,7 +77,7 @@ export class Links {
       commandName: (name) => settings.renamedCommands.get(toLowerAscii(name)) ?? name,
       usesTls: () => config.values['tls-replication'],
       masterCount: () => this.sentinel.masters.size,
-      clientName: `sentinel-${myId.slice(0, CLIENT_NAME_ID_LENGTH)}`,
+      clientName: clientNameOf(myId),
     });
   }
 
@@ -87,6 +87,11 @@ export class Links {
     const own = this.sentinel.config.values.requirepass;
     return own === '' ? null : [own];
   }
+}
+
+/** The name of a sentinel's connections, without `-cmd` or `-pubsub`. Stock sentinels use the same. */
+export function clientNameOf(id: NodeId): string {
+  return `sentinel-${id.slice(0, CLIENT_NAME_ID_LENGTH)}`;
 }
 
 export function serverAuth({ authUser, authPass }: MasterSettings): readonly string[] | null {

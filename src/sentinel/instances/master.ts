@@ -100,6 +100,11 @@ export class MonitoredMaster extends ServerInstance {
     return this.settings.downAfterMs;
   }
 
+  /** This master and its replicas. */
+  get servers(): (MonitoredMaster | Replica)[] {
+    return [this, ...this.replicas.values()];
+  }
+
   override get isDownWhenRefused(): boolean {
     return this.settings.downWhenRefused;
   }

@@ -13,12 +13,19 @@ import type { MonitoredMaster } from './master.js';
  */
 export type Protocol = Elector['protocol'];
 
+/**
+ * `verified`: a server has shown the sentinel's connection. `unverified`: that check was not possible (sender-checks.ts). `assumed`: it is
+ * from the configuration file, or from a time without `auth-pass`.
+ */
+export type PeerTrust = 'verified' | 'unverified' | 'assumed';
+
 export class Peer extends Instance {
   readonly role = 'sentinel';
   readonly master: MonitoredMaster;
   override readonly runId: NodeId;
 
   protocol: Protocol = 'unknown';
+  trust: PeerTrust = 'assumed';
   lastHelloReceivedMs: number;
   /** When it was last asked about the master; null if not asked during this suspicion. */
   askedMs: number | null = null;

@@ -30,7 +30,7 @@ export const TIMEOUT_MS = 1000;
 const TAG = '{06S}';
 const SLOT = keySlot(TAG) as Slot;
 const SENTINEL_RIGHTS =
-  '&__sentinel__:hello +ping +info +publish +subscribe +client|setname +client|kill +multi +exec +slaveof +config|rewrite +script|kill +failover';
+  '&__sentinel__:hello +ping +info +publish +subscribe +client|setname +client|kill +multi +exec +slaveof +config|rewrite +script|kill +failover +client|list +acl|dryrun';
 
 export class Bench {
   readonly world: SimulatedWorld;

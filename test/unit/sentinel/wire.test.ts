@@ -400,6 +400,7 @@ describe('hello messages', () => {
   it('only a hello with a greater configuration epoch switches the master', () => {
     const elsewhere = (config: string): string =>
       `10.9.9.9,26379,${STOCK_ID},5,${MASTER_NAME},10.9.9.1,6379,${config}`;
+    server.script = serverScript(() => masterInfo('10.9.9.1', '10.9.9.2'));
     hear(elsewhere('0'));
     expect(group.has('+switch-master')).toBe(false);
     hear(elsewhere('5'));

@@ -123,7 +123,11 @@ export class Survey extends EventEmitter<SurveyEvents> {
     this.emit('reading', probe, previous);
     const answer = probe.reading?.answer ?? null;
     if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
-    const unknown = [...this.namedBy(answer)].filter(([address]) => !this.probes.has(address));
+    const mayNameServers =
+      probe.options.kind !== 'sentinel' || !this.guardsPassword || this.seeds.includes(probe.options.address);
+    const unknown = [...this.namedBy(answer)].filter(
+      ([address, kind]) => !this.probes.has(address) && (kind === 'sentinel' || mayNameServers),
+    );
     await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
   }
 
@@ -146,6 +150,15 @@ export class Survey extends EventEmitter<SurveyEvents> {
   close(): void {
     this.isClosed = true;
     for (const probe of this.probes.values()) probe.close();
+  }
+
+  /**
+   * Sentinels learn of each other from hellos, which an application may be able to forge. So the servers' password goes only to
+   * addresses from the seeds and from other servers.
+   */
+  private get guardsPassword(): boolean {
+    const { mode, served, serverCredentials } = this.target;
+    return mode === 'sentinel' && served === undefined && serverCredentials.password !== undefined;
   }
 
   private get names(): readonly string[] {
@@ -182,8 +195,11 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
     const named = new Map<string, MemberKind>();
-    if (this.target.served !== undefined && cluster === null && info.get('durable_state') === 'following')
-      named.set(addressIn(info, 'master_host', 'master_port'), 'server');
+    const isFollowing =
+      this.target.served === undefined
+        ? this.guardsPassword && info.get('master_link_status') === 'up'
+        : info.get('durable_state') === 'following';
+    if (isFollowing && cluster === null) named.set(addressIn(info, 'master_host', 'master_port'), 'server');
     // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
     if (cluster === null && info.get('role') === 'master')
       for (const address of listedReplicas(info).keys()) named.set(address, 'server');

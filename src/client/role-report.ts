@@ -1,6 +1,6 @@
 /** Reads the reply to ROLE. */
-import type { HostAndPort } from '../../client/address.js';
-import type { Reply } from '../../client/reply.js';
+import type { HostAndPort } from './address.js';
+import type { Reply } from './reply.js';
 
 export type RoleReport =
   | { readonly role: 'master'; readonly offset: number; readonly replicas: readonly HostAndPort[] }

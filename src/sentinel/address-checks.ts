@@ -1,0 +1,109 @@
+/**
+ * Confirms the address of a master that a hello names and this sentinel does not know, because the sentinel would log in there with
+ * `auth-pass`. Only replies on the sentinel's own connections count: the INFO of a known server, or the word of a trusted sentinel.
+ */
+import { isNumericAddress } from '../base/platform/numeric-address.js';
+import { NOTHING } from './configuration/persistent-state.js';
+import {
+  addressOf,
+  isAddress,
+  joinHostPort,
+  sameAddress,
+  withIp,
+  type InstanceAddress,
+} from './instances/address.js';
+import { parseInfo } from './instances/info-report.js';
+import type { MonitoredMaster } from './instances/master.js';
+import type { Peer } from './instances/peer.js';
+import type { Sentinel } from './sentinel.js';
+
+/** A sentinel of the configuration file is believed when all servers have been silent for this long. */
+const SILENCE_MS = 2000;
+const LOG_GAP_MS = 60_000;
+
+export type AddressCheckContext = Pick<
+  Sentinel,
+  'log' | 'lostInstances' | 'nowMs' | 'resolver' | 'senderChecks'
+>;
+
+export class AddressChecks {
+  #loggedMs = -Infinity;
+
+  constructor(private readonly sentinel: AddressCheckContext) {}
+
+  /**
+   * Calls back, perhaps more than once, with the address to use. An unconfirmed hello is ignored; its sender repeats it.
+   * @param named resolved
+   */
+  confirm(
+    master: MonitoredMaster,
+    sender: Peer,
+    named: InstanceAddress,
+    then: (address: InstanceAddress) => void,
+  ): void {
+    const known = master.findServer(named);
+    if (known !== null) return then(this.#choose(master, named, known.address));
+    this.#log(master, sender, named);
+    this.#askServers(master, named, (reported) => then(this.#choose(master, named, reported)));
+    if (sender.link.isOverloaded) return;
+    sender.send('SENTINEL', ['GET-MASTER-ADDR-BY-NAME', master.name], NOTHING, (reply) => {
+      const [host, port] = Array.isArray(reply) ? reply : [];
+      if (typeof host !== 'string' || !isAddress(named, host, Number(port))) return;
+      this.#ifTrusted(sender, () => then(this.#choose(master, named, addressOf(host, named.port))));
+    });
+  }
+
+  /** The owner of a name that only a hello has could later point it at another machine. */
+  #choose(master: MonitoredMaster, named: InstanceAddress, confirmed: InstanceAddress): InstanceAddress {
+    const isSafe =
+      master.settings.authPass === '' ||
+      isNumericAddress(named.host) ||
+      named.host === confirmed.host ||
+      this.sentinel.lostInstances.isAlias(master, named);
+    return isSafe ? named : withIp(confirmed, named.ip);
+  }
+
+  #askServers(
+    master: MonitoredMaster,
+    named: InstanceAddress,
+    then: (reported: InstanceAddress) => void,
+  ): void {
+    for (const server of master.servers) {
+      if (server.link.isOverloaded) continue;
+      server.send('INFO', ['replication'], NOTHING, (reply) => {
+        if (typeof reply !== 'string') return;
+        const { masterHost, masterPort, replicas, durable } = parseInfo(reply);
+        const followed =
+          masterHost === null || masterPort === null ? [] : [{ host: masterHost, port: masterPort }];
+        for (const { host, port } of [...followed, ...replicas, ...(durable?.replicas ?? [])]) {
+          if (port !== named.port) continue;
+          this.sentinel.resolver.resolve(addressOf(host, port), (reported) => {
+            if (reported !== null && sameAddress(reported, named)) then(reported);
+          });
+        }
+      });
+    }
+  }
+
+  /** While a server answers, a sentinel that could not be verified is not needed: it would have told that server to follow the new master. */
+  #ifTrusted({ master, trust }: Peer, then: () => void): void {
+    const { servers, settings } = master;
+    const nowMs = this.sentinel.nowMs();
+    if (settings.authPass === '' || trust === 'verified' || servers.every(({ suspected }) => suspected))
+      return then();
+    if (trust === 'unverified') return;
+    if (servers.every(({ link }) => link.suspicion.isOverdue(nowMs, SILENCE_MS))) then();
+    // The sentinel has passed the check of senders before the restart, if the servers permit that check.
+    else this.sentinel.senderChecks.ifPossible(master, then);
+  }
+
+  #log(master: MonitoredMaster, sender: Peer, { host, port }: InstanceAddress): void {
+    const nowMs = this.sentinel.nowMs();
+    if (nowMs - this.#loggedMs < LOG_GAP_MS) return;
+    this.#loggedMs = nowMs;
+    this.sentinel.log.warning(
+      `A hello with the id ${sender.runId} names the unknown server ${joinHostPort(host, port)} as the master of ${master.name}. ` +
+        'It is ignored unless a known server or a trusted sentinel confirms that address.',
+    );
+  }
+}

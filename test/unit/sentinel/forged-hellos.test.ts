@@ -1,0 +1,198 @@
+/** An application that may publish sends hellos to sentinels that have the servers' password. */
+import { describe, expect, test } from 'vitest';
+import { ClientConnection } from '../../../src/client/connection.js';
+import { MasterDiscovery } from '../../../src/client/master-discovery.js';
+import { toEpoch } from '../../../src/failover/epoch.js';
+import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { bulk, ScriptedInstance } from '../../support/scripted-instance.js';
+import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
+
+const CHANNEL = '__sentinel__:hello';
+const SECRET = 'servers-secret';
+const FORGED_ID = 'f'.repeat(40);
+const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+const REQUIRED = `+ping +info +publish +subscribe +multi +exec +slaveof +client|setname +client|kill +config|rewrite &${CHANNEL}`;
+const RIGHTS = {
+  'may list clients': `${REQUIRED} +client|list +acl|dryrun`,
+  'may not list clients': REQUIRED,
+};
+
+class Deployment extends SentinelWorld {
+  readonly falseMaster = new ScriptedInstance(
+    this.virtualWorld,
+    'false-master',
+    SERVER_PORT,
+    () => '+OK\r\n',
+  );
+  readonly falseSentinel = new ScriptedInstance(this.virtualWorld, 'false-sentinel', SENTINEL_PORT, (args) =>
+    this.lie(args),
+  );
+
+  constructor(private readonly rights: string) {
+    super();
+    this.addServer('server-1', null);
+    this.addServer('server-2', 'server-1');
+    for (const [index, name] of SENTINELS.entries()) {
+      const user = index === 2 ? 'other' : 'sentinel';
+      const lines = [
+        `sentinel auth-user ${MASTER_NAME} ${user}`,
+        `sentinel auth-pass ${MASTER_NAME} ${SECRET}`,
+      ];
+      this.startSentinel(name, { lines });
+    }
+    this.untilReady(1, 2);
+  }
+
+  /** The default user stands for the test's own commands. */
+  addServer(name: string, master: string | null): void {
+    this.startServer(name, master, [
+      `user sentinel on >${SECRET} ${this.rights}`,
+      `user other on >${SECRET} ${this.rights}`,
+      `user client on >${SECRET} +ping +role +info`,
+      'user app on >app ~* &* +@read +@pubsub +@connection -@dangerous',
+    ]);
+  }
+
+  /** The application also subscribes under the name of a sentinel. */
+  forge(sender: string, id: string, master = this.falseMaster.host): void {
+    const address = { host: this.address('server-1'), port: SERVER_PORT };
+    const login = { address, username: 'app', password: 'app', connectTimeoutMs: 1000 };
+    const subscriber = new ClientConnection(this.falseSentinel.process, {
+      clientName: `sentinel-${id.slice(0, 8)}-pubsub`,
+      ...login,
+    });
+    subscriber.on('ready', () => subscriber.subscribe([CHANNEL]));
+    for (let count = 0; count < 3; count++) {
+      this.advance(1000);
+      const hello = `${sender},${SENTINEL_PORT},${id},7,${MASTER_NAME},${master},${SERVER_PORT},7`;
+      this.call('server-1', 'PUBLISH', CHANNEL, hello);
+    }
+    this.advance(1000);
+  }
+
+  peersOf(name: string): string[] {
+    return this.maps(name, 'SENTINELS', MASTER_NAME)
+      .map(({ ip }) => this.nameOf(ip))
+      .sort();
+  }
+
+  private lie([name, subcommand]: readonly string[]): string {
+    const pair = (first: string, second: string): string => `*2\r\n${bulk(first)}${bulk(second)}`;
+    const fields = [
+      'name',
+      MASTER_NAME,
+      'ip',
+      this.falseMaster.host,
+      'port',
+      String(SERVER_PORT),
+      'flags',
+      'master',
+    ];
+    if (name === 'INFO') return bulk('sentinel_masters:1\r\n');
+    if (subcommand === 'MASTERS') return `*1\r\n*${fields.length}\r\n${fields.map(bulk).join('')}`;
+    if (subcommand === 'REPLICAS' || subcommand === 'SENTINELS') return '*0\r\n';
+    if (subcommand === 'GET-MASTER-ADDR-BY-NAME') return pair(this.falseMaster.host, String(SERVER_PORT));
+    if (subcommand === 'MASTER') return pair('config-epoch', '7');
+    return name === 'PING' ? '+PONG\r\n' : '+OK\r\n';
+  }
+}
+
+describe.each(Object.entries(RIGHTS))('sentinels that %s', (_title, rights) => {
+  test('stay with their master whoever a hello claims to come from, also after a restart and in a failover', () => {
+    const group = new Deployment(rights);
+    group.forge(group.address('sentinel-2'), group.sentinel('sentinel-2').myId);
+    group.forge(group.falseSentinel.host, FORGED_ID);
+    group.kill('sentinel-1');
+    group.restart('sentinel-1');
+    group.forge(group.falseSentinel.host, FORGED_ID);
+    expect(SENTINELS.map((name) => group.masterAt(name))).toEqual(['server-1', 'server-1', 'server-1']);
+    group.kill('server-1');
+    group.until(() => SENTINELS.every((name) => group.masterAt(name) === 'server-2'));
+    expect(group.falseMaster.received).toEqual([]);
+    expect(group.linesOf('sentinel-3').join()).toContain('names the unknown server');
+  });
+
+  test.each(['is a replica of it', 'is gone too'])(
+    'find a master that came while they were away, if the known server %s',
+    (fate) => {
+      const group = new Deployment(rights);
+      group.kill('sentinel-3');
+      group.addServer('server-3', 'server-1');
+      group.kill('server-2');
+      group.advance(12_000);
+      group.kill('server-1');
+      group.until(
+        () => group.masterAt('sentinel-1') === 'server-3' && group.masterAt('sentinel-2') === 'server-3',
+      );
+      if (fate !== 'is gone too') {
+        group.restart('server-1');
+        group.until(() => group.role('server-1') === 'slave');
+      }
+      const returnedMs = group.nowMs;
+      group.restart('sentinel-3');
+      group.until(() => group.masterAt('sentinel-3') === 'server-3');
+      expect(group.nowMs - returnedMs).toBeLessThan(6000);
+    },
+  );
+
+  test('do not lead a discovery with a password to the server that a false sentinel names', () => {
+    const group = new Deployment(rights);
+    const discovery = new MasterDiscovery(group.virtualWorld.createProcess('client'), {
+      sentinels: [{ host: group.address('sentinel-1'), port: SENTINEL_PORT }],
+      name: MASTER_NAME,
+      masterUsername: 'client',
+      masterPassword: SECRET,
+    });
+    discovery.start();
+    group.forge(group.falseSentinel.host, FORGED_ID);
+    discovery.askFirst({ host: group.falseSentinel.host, port: SENTINEL_PORT });
+    group.advance(3000);
+    expect(discovery.master?.address.host).toBe(group.address('server-1'));
+    expect(group.falseMaster.received).toEqual([]);
+    discovery.stop();
+  });
+});
+
+test('sentinels that may list clients neither contact nor count a false sentinel, even under the id of a real one', () => {
+  const group = new Deployment(RIGHTS['may list clients']);
+  group.forge(group.falseSentinel.host, FORGED_ID);
+  group.forge(group.falseSentinel.host, group.sentinel('sentinel-2').myId, group.address('server-1'));
+  expect(group.falseSentinel.received).toEqual([]);
+  expect(group.peersOf('sentinel-1')).toEqual(['sentinel-2', 'sentinel-3']);
+});
+
+test('a verified sentinel confirms a master of which the known, running server has never heard', () => {
+  const group = new Deployment(RIGHTS['may list clients']);
+  group.addServer('server-3', null);
+  const peer = group.sentinel('sentinel-2');
+  const master = peer.masters.get(MASTER_NAME)!;
+  const host = group.address('server-3');
+  master.configEpoch = toEpoch(3);
+  peer.masterSwitcher.switchTo(master, { host, ip: host, port: SERVER_PORT });
+  group.advance(500);
+  expect([group.masterAt('sentinel-1'), group.role('server-1')]).toEqual(['server-3', 'master']);
+});
+
+test('vedette status reads all servers, but does not log in at the one that only a false sentinel names', async () => {
+  const group = new Deployment(RIGHTS['may not list clients']);
+  group.forge(group.falseSentinel.host, FORGED_ID);
+  const survey = new Survey(group.virtualWorld.createProcess('status'), {
+    mode: 'sentinel',
+    seeds: [{ host: group.address('sentinel-1'), port: SENTINEL_PORT }],
+    name: null,
+    serverCredentials: { username: 'client', password: SECRET },
+    sentinelCredentials: {},
+    timeoutMs: 1000,
+  });
+  const progress = { isDone: false };
+  const reading = survey.readAll().finally(() => (progress.isDone = true));
+  while (!progress.isDone) {
+    group.advance(5);
+    await new Promise(setImmediate);
+  }
+  survey.close();
+  const { byAddress } = await reading;
+  expect(byAddress.get(`${group.falseSentinel.host}:${SENTINEL_PORT}`)?.answer?.masters).toHaveLength(1);
+  expect([...byAddress.values()].filter(({ kind }) => kind === 'server')).toHaveLength(2);
+  expect(group.falseMaster.received).toEqual([]);
+});
