@@ -47,7 +47,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private readIndex = 0;
   private ending: Timer | null = null;
   private readonly connections = new Map<number, VirtualConnection>();
-  private lastNumber = 0;
+  private lastNumber: number;
   private isFlushScheduled = false;
   private readonly deferred: VirtualConnection[] = [];
   private readonly unestablished: VirtualConnection[] = [];
@@ -66,6 +66,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     private readonly owner: SharedLinkOwner,
   ) {
     this.knobs = knobsOf(platform);
+    this.lastNumber = this.knobs.linkUsedNumbers;
     this.spareWindowBytes = this.knobs.linkWindowGrowthBytes;
     this.first = new Subflow(0, connection, this, this.knobs);
     this.first.writer.isHeld = true;

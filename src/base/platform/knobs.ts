@@ -37,6 +37,8 @@ const DEFAULTS = {
   linkMediumDataBytes: 32 * KIB,
   /** A link opens its further subflows when it carries this much long data in a second. Less delays nobody. */
   linkBusyBytes: 64 * KIB,
+  /** The connections that a new link has used up. The simulator raises it (test/simulator/plan/families/old-age.ts). */
+  linkUsedNumbers: 0,
 
   // Sessions and retained messages.
 

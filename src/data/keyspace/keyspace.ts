@@ -36,6 +36,8 @@ export interface KeyspaceHooks {
   isMoving(entry: Entry): boolean;
 }
 
+export const MAX_SNAPSHOT_NUMBER = 2 ** 30 - 1;
+
 /** A running snapshot: saves entries before they change. */
 export interface SnapshotObserver {
   /** Called before a change or the removal of an entry that the snapshot has not saved yet. */
@@ -186,6 +188,11 @@ export class Keyspace {
   /** Called when a database gets its first key, or a table with keys. */
   noteUsed(database: Database): void {
     if (!this.usedDatabases.includes(database)) this.usedDatabases.push(database);
+  }
+
+  /** Numbers repeat, because a record has 31 bits for them. That is safe, because each snapshot renumbers all records. */
+  nextSnapshotNumber(): number {
+    return (this.snapshotNumber = (this.snapshotNumber % MAX_SNAPSHOT_NUMBER) + 1);
   }
 
   /** Frees a table that no database has any more. A running snapshot, or many large values, delay that. */

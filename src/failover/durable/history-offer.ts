@@ -40,8 +40,8 @@ export interface OfferFields {
   readonly ranges: readonly ResumableRange[];
 }
 
-const HEAD = /^HISTORY (\S+) (\d{1,15}) ([01]) ([01]) (.*)$/;
-const RANGE = /\b([0-9a-zA-Z]{40}):(\d{1,15}):(\d{1,15})\b/g;
+const HEAD = /^HISTORY (\S+) (\d{1,16}) ([01]) ([01]) (.*)$/;
+const RANGE = /\b([0-9a-zA-Z]{40}):(\d{1,16}):(\d{1,16})\b/g;
 
 export class HistoryOffer {
   constructor(readonly fields: OfferFields) {}

@@ -28,7 +28,7 @@ export function parseVoteRequest([text, , rules, option, value = '', detail, off
   const term = parseTerm(text);
   const leading = option === 'LEADING' ? parseRecord(value) : null;
   const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
-  const syncedOffset = detail === 'SYNCED' && /^\d{1,15}$/.test(offset) ? Number(offset) : undefined;
+  const syncedOffset = detail === 'SYNCED' && /^\d{1,16}$/.test(offset) ? Number(offset) : undefined;
   return term && { term, leading, syncedOffset, port, isOlder: rules === undefined };
 }
 

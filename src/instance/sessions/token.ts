@@ -16,7 +16,7 @@ export type Version = 1 | 2;
 /** Hexadecimal digits of an id. */
 export const ID_LENGTHS: Readonly<Record<Version, number>> = { 1: 32, 2: 34 };
 
-const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,15})$/;
+const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,16})$/;
 
 /** The first 30 bits of an id. A master gives no two of its sessions the same handle. */
 export function handleOf(id: string): number {

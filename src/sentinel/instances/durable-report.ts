@@ -91,5 +91,5 @@ function optionalCount(text: string | undefined): number | undefined {
 }
 
 function count(text: string | undefined): number {
-  return text !== undefined && /^[0-9]{1,15}$/.test(text) ? Number(text) : 0;
+  return text !== undefined && /^[0-9]{1,16}$/.test(text) ? Number(text) : 0;
 }

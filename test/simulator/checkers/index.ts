@@ -18,6 +18,7 @@ import { checkEachMessageOnce } from './each-message-once.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkEndedLease } from './ended-lease.js';
+import { checkExactCounters } from './exact-counters.js';
 import { checkFormerMaster } from './former-master.js';
 import { checkHandOver } from './hand-over.js';
 import { checkLastingChanges } from './lasting-changes.js';
@@ -118,4 +119,5 @@ export function installCheckers(scene: Scene): void {
   checkDeclaredVotes(scene);
   checkNamedMaster(scene);
   checkLastingChanges(scene);
+  checkExactCounters(scene);
 }

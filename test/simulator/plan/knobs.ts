@@ -12,8 +12,17 @@ export function knobLines({ knobs = {} }: AnyPlan): string[] {
 }
 
 export function worldOptionsOf({ kind, seed, latency, syncLatency, knobs }: AnyPlan): WorldOptions {
-  const socketBufferBytes = knobs?.socketBufferBytes;
-  return { seed: `${kind}/${seed}`, latency, syncLatency, shuffleTies: true, knobs, socketBufferBytes };
+  const { socketBufferBytes, monotonicStartMs, wallClockStartMs: startMs } = knobs ?? {};
+  return {
+    seed: `${kind}/${seed}`,
+    latency,
+    syncLatency,
+    shuffleTies: true,
+    knobs,
+    socketBufferBytes,
+    monotonicStartMs,
+    startMs,
+  };
 }
 
 /** The proxy always keeps this much of a client's commands and replies. */

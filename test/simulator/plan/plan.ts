@@ -100,16 +100,25 @@ export interface Durability {
 }
 
 export type KnobName =
-  | keyof Knobs
+  | Exclude<keyof Knobs, AgeName>
   | 'session-max-reply-bytes'
   | 'session-max-memory'
   | 'message-backlog-size'
   | 'socketBufferBytes';
-export type PlannedKnobs = Partial<Record<KnobName, number>>;
+/** The first values of clocks and counters; see families/old-age.ts. */
+export type AgeName =
+  | 'linkUsedNumbers'
+  | 'monotonicStartMs'
+  | 'wallClockStartMs'
+  | 'firstOffset'
+  | 'firstClientId'
+  | 'firstSnapshotNumber'
+  | 'firstStatistic';
+export type PlannedKnobs = Partial<Record<KnobName | AgeName, number>>;
 
 interface Conditions {
   readonly seed: string;
-  /** The sizes that differ from their defaults. */
+  /** The sizes and first values that differ from their defaults. */
   readonly knobs?: Readonly<PlannedKnobs>;
   /** Absent in plans of plain Redis. */
   readonly durability?: Durability;

@@ -14,6 +14,7 @@ import { ShardedTopology } from '../serve/shards/sharded-topology.js';
 import { ServedTopology } from '../serve/served-topology.js';
 import type { RunClient } from '../workload/client.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { ageServers } from './ageing.js';
 import { SimulatedClusterTopology } from './cluster-topology.js';
 import { findMissingMember } from './groups.js';
 import { SimulatedReplicationTopology } from './replication-topology.js';
@@ -63,6 +64,7 @@ export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
   const trace = new TraceHash(virtualWorld);
   const coverage = countCoverage(scene);
   const timeline = recordTimeline(scene);
+  ageServers(scene);
   installCheckers(scene);
   try {
     new RunSequence(topology, scene).execute();

@@ -14,7 +14,8 @@ export class ProcessClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.owner.nowMs * this.owner.clockRate;
+    const { owner } = this;
+    return (owner.world.options.monotonicStartMs ?? 0) + owner.nowMs * owner.clockRate;
   }
 
   utcOffsetMs(): number {

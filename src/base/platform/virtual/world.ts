@@ -24,6 +24,8 @@ export interface WorldOptions {
   readonly seed?: string | number;
   /** The time of the wall clocks at the beginning. */
   readonly startMs?: number;
+  /** The time of the monotonic clocks at the beginning. */
+  readonly monotonicStartMs?: number;
   /** The one-way latency between two hosts. */
   readonly latency?: Duration;
   /** The one-way latency within a host. */
@@ -90,7 +92,7 @@ export class VirtualWorld {
     this.network = new VirtualNetwork(this, options);
   }
 
-  /** Milliseconds since the world began. Processes see it as their monotonic clock. */
+  /** Milliseconds since the world began. The monotonic clocks of processes follow it. */
   get nowMs(): number {
     return this.currentMs;
   }

@@ -56,7 +56,7 @@ export class FingerprintWalk implements SnapshotObserver {
     readonly fingerprint: Fingerprint,
   ) {
     if (keyspace.snapshot !== null) throw new Error('a snapshot of this keyspace is already running');
-    this.number = ++keyspace.snapshotNumber;
+    this.number = keyspace.nextSnapshotNumber();
     this.totalKeys = keyspace.size;
     this.entry = new Entry(keyspace.databases[0]);
     for (const { table, index, size } of keyspace.databases) {

@@ -144,7 +144,7 @@ export class SnapshotWalk implements SnapshotObserver {
       this.sectionsByTable.set(table, section);
     }
     this.totalKeys = this.sections.reduce((sum, section) => sum + section.keys, 0);
-    this.number = ++keyspace.snapshotNumber;
+    this.number = keyspace.nextSnapshotNumber();
     keyspace.snapshot = this;
     this.schedule();
   }

@@ -53,7 +53,8 @@ export class Clients {
   readonly largeRequests: LargeRequests;
   readonly ownTraffic: OwnTraffic;
   readonly totals: ClientTotals;
-  private nextId = 1;
+  /** The id of the newest client. */
+  lastId = 0;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
@@ -70,11 +71,6 @@ export class Clients {
 
   get count(): number {
     return this.byId.size;
-  }
-
-  /** The id of the newest client. */
-  get lastId(): number {
-    return this.nextId - 1;
   }
 
   /** The connections that count towards `maxclients`: those that INFO shows as clients or as replicas. */
@@ -125,7 +121,7 @@ export class Clients {
       return;
     }
     server.statistics.totalConnectionsReceived++;
-    const client = new Client(server, this.nextId++, connection, server.steadyClock.nowMs());
+    const client = new Client(server, ++this.lastId, connection, server.steadyClock.nowMs());
     client.decoder.refusalOfBulk = server.memory.refusalOfInput;
     connection.handler = client;
     if (!connection.isLocalSocket) connection.setKeepAlive(server.config.values['tcp-keepalive']);
@@ -135,7 +131,7 @@ export class Clients {
 
   /** Creates a client that is not a user's: for a master's stream, a script, or the loading of a file. */
   createInternal(kind: ClientKind, connection: Connection | null = null): Client {
-    const client = new Client(this.server, this.nextId++, connection, this.server.steadyClock.nowMs());
+    const client = new Client(this.server, ++this.lastId, connection, this.server.steadyClock.nowMs());
     client.kind = kind;
     client.isTrusted = true;
     client.authenticated = true;

@@ -1,7 +1,7 @@
 /**
  * A histogram of command durations with constant relative precision. Each octave has 64 buckets, so a value is off
  * by at most 1/64, like in HDR histograms with two significant figures. Recording takes a few integer operations. A
- * histogram has 6 KiB.
+ * histogram has 12 KiB.
  */
 
 const SUB_BUCKET_BITS = 6;
@@ -13,7 +13,8 @@ const MAX_NANOSECONDS = 1_000_000_000;
 const BUCKETS = bucketOf(MAX_NANOSECONDS) + 1;
 
 export class LatencyHistogram {
-  private readonly counts = new Uint32Array(BUCKETS);
+  /** Doubles, because one bucket of a busy command passes 2^32 within weeks. */
+  private readonly counts = new Float64Array(BUCKETS);
   private total = 0;
 
   get count(): number {
@@ -48,7 +49,7 @@ export class LatencyHistogram {
     const rows: { microseconds: number; count: number }[] = [];
     let seen = 0;
     let bucket = 0;
-    for (let microseconds = 1; seen < this.total; microseconds *= 2) {
+    for (let microseconds = 1; seen < this.total && bucket < BUCKETS; microseconds *= 2) {
       const before = seen;
       while (bucket < BUCKETS && highestOf(bucket) < microseconds * 1024) {
         seen += this.counts[bucket] ?? 0;

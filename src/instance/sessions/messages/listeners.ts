@@ -14,7 +14,7 @@ import type { KeptMessage, MessageBacklog } from './message-backlog.js';
 
 /** A replay reads all messages after its place, so places are renewed after this time at the latest. */
 const PLACE_INTERVAL_MS = 1000;
-const PLACE = /^(\w{1,64}):(\d{1,15})$/;
+const PLACE = /^(\w{1,64}):(\d{1,16})$/;
 
 export class Listeners {
   private readonly clients = new Set<Client>();

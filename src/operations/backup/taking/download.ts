@@ -47,7 +47,7 @@ export async function beginDownload(
     wake();
   };
   const onPsyncReply = (line: string): void => {
-    const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,15})$/.exec(line) ?? [];
+    const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,16})$/.exec(line) ?? [];
     if (replid === undefined) return finish(sourceError(server.address, `it answers PSYNC with ${line}`));
     position = { replid, offset: Number(offset) };
     wake();

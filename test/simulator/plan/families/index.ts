@@ -15,6 +15,7 @@ import { layoutChanges } from './layout-changes.js';
 import { lostReplies } from './lost-replies.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
+import { oldAge } from './old-age.js';
 import { partialCuts, trials } from './partial-cuts.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
@@ -53,15 +54,22 @@ export const FAMILIES: readonly Family[] = [
   rewinds,
   integrityChecks,
   knobs,
+  oldAge,
 ];
 
 export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
   ...SERVED_FAMILIES,
   corruptLogs,
   integrityChecks,
+  oldAge,
 ];
 
-const SHARDED_FAMILIES: readonly Family<ServedPlan>[] = [...MACHINE_FAMILIES, layoutChanges, integrityChecks];
+const SHARDED_FAMILIES: readonly Family<ServedPlan>[] = [
+  ...MACHINE_FAMILIES,
+  layoutChanges,
+  integrityChecks,
+  oldAge,
+];
 
 export const FAMILY_NAMES: readonly string[] = [
   ...new Set([...FAMILIES, ...MEMBER_FAMILIES, ...SHARDED_FAMILIES].map(({ name }) => name)),
