@@ -41,6 +41,10 @@ export class SlotMap {
     for (const view of views) {
       if (view.masterId === null && view.slots.length > 0) this.claim(view, source);
     }
+    // Otherwise each master that has ever left the cluster would stay.
+    const listed = new Set(views.map(({ id }) => id));
+    for (const id of this.known.keys())
+      if (!listed.has(id) && !this.ownerIds.includes(id)) this.known.delete(id);
   }
 
   /** The id of the owner; null when no node has claimed the slot. */

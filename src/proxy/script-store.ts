@@ -1,12 +1,15 @@
 /** The scripts that servers have accepted through this proxy. A new master gets them, so that EVALSHA goes on working. */
 import type { Platform } from '../base/platform/platform.js';
 import { BytesSet } from '../base/resp/bytes-map.js';
+import { LOAD_EVICTABLE } from '../base/resp/observers.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 /** A program that makes a new script for each call must not delay a failover. */
 const MAX_EVALUATED_SCRIPTS = 500;
 const MAX_LOADED_SCRIPTS = 5000;
 const MAX_FOUND_SCRIPTS = 100;
+/** A server that keeps every loaded script for ever gets this much of those of EVAL, in all. */
+const MAX_PINNED_BYTES = 4 * 1024 * 1024;
 
 export class ScriptStore {
   /** Counts the sources that were new. */
@@ -17,11 +20,40 @@ export class ScriptStore {
   private readonly loaded = new BytesSet();
   private readonly evaluated = new BytesSet();
   private totalBytes = 0;
+  /** The sources of EVAL that were sent to a server which cannot evict them. */
+  private readonly pinned = new BytesSet();
+  private pinnedBytes = 0;
   /** The results of {@link find}, because a refusal reaches many calls of the same script. */
   private readonly found = new Map<string, string>();
 
   get sources(): readonly string[] {
     return [...this.loaded, ...this.evaluated];
+  }
+
+  /** The command that gives a server a known script, with the lifetime that its client has asked for. */
+  loadCommand(source: string): string[] {
+    return ['SCRIPT', this.loaded.has(source) ? 'LOAD' : LOAD_EVICTABLE, source];
+  }
+
+  /** Those of these sources that a server may get although it would never evict them. {@link notePinned} uses the allowance up. */
+  pinnable(sources: readonly string[]): string[] {
+    let { pinnedBytes } = this;
+    let count = this.pinned.size;
+    return sources.filter((source) => {
+      if (this.loaded.has(source) || this.pinned.has(source)) return true;
+      if (count >= MAX_EVALUATED_SCRIPTS || pinnedBytes + source.length > MAX_PINNED_BYTES) return false;
+      pinnedBytes += source.length;
+      count++;
+      return true;
+    });
+  }
+
+  notePinned(sources: readonly string[]): void {
+    for (const source of sources) {
+      if (this.loaded.has(source) || this.pinned.has(source)) continue;
+      this.pinned.add(source);
+      this.pinnedBytes += source.length;
+    }
   }
 
   /** The sources of SCRIPT LOAD that came after {@link loads} had this value. */
@@ -56,7 +88,8 @@ export class ScriptStore {
     this.loaded.clear();
     this.evaluated.clear();
     this.found.clear();
-    this.totalBytes = 0;
+    this.pinned.clear();
+    this.totalBytes = this.pinnedBytes = 0;
   }
 
   private shrink(sources: BytesSet, maxCount: number): void {

@@ -36,12 +36,12 @@ export function connect(
   host: string,
   port = 6379,
   patienceMs?: number,
-): (...args: string[]) => Reply {
+): ((...args: string[]) => Reply) & { close(): void } {
   const process = world.virtualWorld.createProcess(`client-${++clientCount}`);
   const connection = new ClientConnection(process, {
     address: { host: world.virtualWorld.host(host).address, port },
   });
-  return (...args) => {
+  const ask = (...args: string[]): Reply => {
     let outcome: Reply | undefined;
     connection.ask(args, (error, reply) => (outcome = error?.message ?? reply));
     const isAnswered = (): boolean => outcome !== undefined;
@@ -49,6 +49,7 @@ export function connect(
     else if (!world.holdsWithin(isAnswered, patienceMs)) return NO_REPLY;
     return outcome instanceof ReplyError ? outcome.code : (outcome ?? null);
   };
+  return Object.assign(ask, { close: () => connection.close() });
 }
 
 export function call(world: ServedWorld, host: string, ...args: string[]): Reply {

@@ -40,7 +40,9 @@ export function changeLayout(
 export function callShard(world: ServedWorld, host: string, shard: number, ...args: string[]): Reply {
   const ask = connect(world, host, shardPorts(parseMemberName(host), shard)[0]);
   ask('AUTH', PASSWORD);
-  return ask(...args);
+  const reply = ask(...args);
+  ask.close();
+  return reply;
 }
 
 /** Waits until these members have one layout, and run exactly its servers, all in sync. */

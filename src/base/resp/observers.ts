@@ -14,3 +14,9 @@ export const PROXY_PING = '__vedette__:proxy';
 
 /** Longer than an Ethernet frame, so a path that drops large packets drops a probe with this argument, or its echo. */
 export const PROBE_PADDING = '.'.repeat(1500);
+
+/**
+ * A proxy spells the subcommand of SCRIPT LOAD like this for a script that its client had sent with EVAL. Vedette may evict such a script
+ * as if it had come with EVAL. Other servers ignore the spelling, so the command works at all of them and needs no further permission.
+ */
+export const LOAD_EVICTABLE = 'LoaD';

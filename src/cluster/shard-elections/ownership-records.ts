@@ -10,6 +10,9 @@ import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
 
+/** Each removed shard leaves an entry, also in every snapshot. This is more than a cluster has shards, so the oldest is of a removed one. */
+const MAX_SOURCE_SHARDS = 2048;
+
 export interface Owned {
   readonly epoch: Epoch;
   readonly reservedEpoch: Epoch;
@@ -28,7 +31,7 @@ export class OwnershipRecords implements RecordedState {
 
   apply(record: string, isLive: boolean): void {
     const [kind, first = '', second = '', ...ranges] = record.split(' ');
-    if (kind === 'took') this.lastMoves.set(first, second);
+    if (kind === 'took') this.noteMove(first, second);
     if (kind !== 'owned' && kind !== UNOWNED) return;
     const [epoch, reservedEpoch] = [parseEpoch(first), parseEpoch(second)];
     const slots = ranges.length === 0 ? new SlotSet() : parseRanges(ranges.join(' '));
@@ -49,6 +52,13 @@ export class OwnershipRecords implements RecordedState {
   clear(): void {
     this.owned = null;
     this.lastMoves.clear();
+  }
+
+  private noteMove(shardId: string, name: string): void {
+    const { lastMoves } = this;
+    lastMoves.delete(shardId);
+    lastMoves.set(shardId, name);
+    for (const oldest of lastMoves.keys()) if (lastMoves.size > MAX_SOURCE_SHARDS) lastMoves.delete(oldest);
   }
 }
 

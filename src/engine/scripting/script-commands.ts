@@ -1,5 +1,6 @@
 /** SCRIPT: manages the cache of scripts and ends a script that runs too long. */
 import { writeHelp } from '../commands/help.js';
+import { LOAD_EVICTABLE } from '../../base/resp/observers.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
@@ -28,7 +29,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
         handler: ({ reply }, request) => {
           const script = scripting.cache.load(request, 2);
           if (typeof script === 'string') return reply.error(script);
-          scripting.cache.keep(script);
+          if (request.text(1) !== LOAD_EVICTABLE) scripting.cache.keep(script);
           reply.bulk(script.sha);
         },
       },

@@ -10,6 +10,7 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { FrameVersion } from '../../base/multiplexing/frames.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Timer } from '../../base/platform/platform.js';
+import { BytesSet } from '../../base/resp/bytes-map.js';
 import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
@@ -34,6 +35,7 @@ export const RESTING_POLL_MS = 1000;
 const KEEP_ALIVE_MS = 5000;
 /** See `mayBeDormant`. */
 export const DORMANT_POLL_MS = 10_000;
+const PINNING_RELEASE = /^0\.[0-5]\./;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
@@ -66,6 +68,8 @@ export class WatchedServer {
   sharesLinks = false;
   frameVersion: FrameVersion = 1;
   isVedette = false;
+  /** Whether it obeys `LOAD_EVICTABLE`. */
+  evictsLoadedScripts = false;
   isDurable = false;
   /** Whether it is durable, and of a release that can send messages again. */
   keepsMessages = false;
@@ -305,10 +309,22 @@ export class WatchedServer {
     this.isPrepared = true;
     this.loadedAdditions = this.context.scripts.additions;
     this.sentLoads = this.context.scripts.loads;
+    const { scripts } = this.context;
+    const { sources } = scripts;
+    // These are sent before the kind of the server is known. They are all scripts, unless an application makes one for each call.
+    const firstSources = scripts.pinnable(sources);
     this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
       const fields = infoFields(reply);
       this.isVedette = fields.has('vedette_version');
+      this.evictsLoadedScripts = this.isVedette && !PINNING_RELEASE.test(fields.get('vedette_version') ?? '');
+      if (this.evictsLoadedScripts) {
+        const sent = new BytesSet(firstSources);
+        this.loadScripts(
+          connection,
+          sources.filter((source) => !sent.has(source)),
+        );
+      } else scripts.notePinned(firstSources);
       const runId = fields.get('run_id') ?? null;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
@@ -323,12 +339,12 @@ export class WatchedServer {
       this.frameVersion = reply === 'OK' ? 2 : 1;
     });
     for (const name of this.endedLinks) this.unshare(name);
-    this.loadScripts(connection, this.context.scripts.sources);
+    this.loadScripts(connection, firstSources);
   }
 
   /**
-   * A client of the replica port can move here at any time. The scripts of EVAL are left out, because a program may make
-   * one for each call, and a server keeps loaded scripts for ever.
+   * A client of the replica port can move here at any time. The scripts of EVAL are left out, because an application may
+   * make one for each call.
    */
   private loadNewScripts(connection: ClientConnection): void {
     const { scripts } = this.context;
@@ -338,7 +354,7 @@ export class WatchedServer {
 
   private loadScripts(connection: ClientConnection, sources: readonly string[]): void {
     for (const source of sources) {
-      this.askToPrepare(connection, ['SCRIPT', 'LOAD', source], (reply) =>
+      this.askToPrepare(connection, this.context.scripts.loadCommand(source), (reply) =>
         this.noteDenial('SCRIPT LOAD', reply, 'Clients may get NOSCRIPT after a failover.'),
       );
     }

@@ -23,6 +23,9 @@ export function loadScript({ scripts, platform }: ProxyContext, lane: Lane, dige
   if (known.size >= MOST_DIGESTS) known.clear();
   const source = scripts.find(digest, platform.hash);
   known.set(digest, source === null ? scripts.additions : 'loaded');
-  if (source !== null) lane.sendCommand(null, commandOf(['SCRIPT', 'LOAD', source], Kind.Read));
-  return source !== null;
+  if (source === null) return false;
+  const sources = lane.shard.server.evictsLoadedScripts ? [source] : scripts.pinnable([source]);
+  if (!lane.shard.server.evictsLoadedScripts) scripts.notePinned(sources);
+  for (const each of sources) lane.sendCommand(null, commandOf(scripts.loadCommand(each), Kind.Read));
+  return true;
 }
