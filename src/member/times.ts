@@ -139,6 +139,8 @@ export const SERVER_RETRY_MS = 50;
 /** The unexplained crashes of a server are counted over this window, and each of them delays the restart by one step. */
 export const CRASH_WINDOW_MS = 60_000;
 export const CRASH_BACKOFF_MS = 200;
+/** A master is restarted for its memory at most this often, because the cause may come back with the role. */
+export const MEMORY_RESTART_GAP_MS = 5 * 60_000;
 /** The progress of a load or a full resynchronization is logged this often. */
 export const PROGRESS_LOG_MS = 5000;
 /** A rewrite or a full resynchronization holds up those of the machine's other shards for at most this time. */

@@ -7,6 +7,7 @@
  */
 import { allocateBytes, copyBytes, equalBytes } from '../base/resp/byte-ranges.js';
 import type { Request } from '../base/resp/request.js';
+import { BlockPool, isOverflow } from './block-pool.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
 /** The minimum of `repl-backlog-size`, as in Redis. */
@@ -14,9 +15,11 @@ const MIN_BACKLOG_BYTES = 16 * 1024;
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** The backlog is trimmed by whole blocks, so a block is only a small part of it. */
 const BLOCKS_PER_BACKLOG = 16;
-const MOST_SPARE_BLOCKS = 512;
+/** Lag comes in bursts, so its memory is kept for so many calls of the periodic work. */
+const OVERFLOW_IDLE_CHECKS = 5;
 
 class Block {
+  bytes: Buffer;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   readonly capacity: number;
   used = 0;
@@ -29,9 +32,10 @@ class Block {
   constructor(
     /** Offset of the first byte. */
     readonly start: number,
-    readonly bytes: Buffer,
+    readonly pool: BlockPool,
   ) {
-    this.capacity = bytes.length;
+    this.bytes = pool.take();
+    this.capacity = pool.blockBytes;
   }
 
   /** Offset of the byte after the last one. */
@@ -44,12 +48,10 @@ export class Backlog {
   private head: Block;
   private tail: Block;
   private limitBytes: number;
-  private blockBytes: number;
+  private pool: BlockPool;
   private capacityBytes: number;
-  /** The buffers of dropped blocks. As garbage they would make V8 collect its whole heap every few megabytes. */
-  private spare: Buffer[] = [];
-  /** So many of them were never taken since the last {@link releaseSpare}. */
-  private unneededSpare = 0;
+  private checkedOverflowCount = 0;
+  private idleChecks = 0;
 
   /**
    * @param sizeBytes how many bytes to keep
@@ -57,10 +59,10 @@ export class Backlog {
    */
   constructor(sizeBytes: number, offset: Offset) {
     this.limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
-    this.blockBytes = blockSizeFor(this.limitBytes);
-    this.head = new Block(offset + 1, allocateBytes(this.blockBytes));
+    this.pool = poolFor(this.limitBytes);
+    this.head = new Block(offset + 1, this.pool);
     this.tail = this.head;
-    this.capacityBytes = this.blockBytes;
+    this.capacityBytes = this.head.capacity;
   }
 
   /** The offset of the last byte appended. */
@@ -90,16 +92,41 @@ export class Backlog {
 
   /** `repl-backlog-size` changed. */
   resize(sizeBytes: number): void {
-    this.limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
-    this.blockBytes = blockSizeFor(this.limitBytes);
-    this.spare = [];
+    const limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
+    if (limitBytes === this.limitBytes) return;
+    this.limitBytes = limitBytes;
+    this.pool.releaseOverflow();
+    this.pool = poolFor(limitBytes);
     this.trim();
+  }
+
+  /** The memory that lagging readers have caused, whether or not they still need it. */
+  get overflowBytes(): number {
+    return this.pool.overflowBytes;
   }
 
   /** Periodic work: gives up the buffers that a replica which lagged has left, unless they were needed again. */
   releaseSpare(): void {
-    this.spare.splice(0, this.unneededSpare);
-    this.unneededSpare = this.spare.length;
+    const { overflowCount } = this.pool;
+    this.idleChecks = overflowCount === this.checkedOverflowCount ? this.idleChecks + 1 : 0;
+    this.checkedOverflowCount = overflowCount;
+    if (this.idleChecks >= OVERFLOW_IDLE_CHECKS) this.releaseOverflow();
+  }
+
+  /** Gives up the memory that lagging readers have left. Returns false if there is none, or if one still needs it. */
+  releaseOverflow(): boolean {
+    const { pool } = this;
+    if (pool.overflowBytes === 0) return false;
+    // An idle stream would keep a whole slab for its last blocks.
+    for (let block: Block | null = this.head; block !== null; block = block.next) {
+      if (block.pool !== pool || !isOverflow(block.bytes)) continue;
+      const bytes = pool.takePermanent();
+      if (bytes === null) return false;
+      block.bytes.copy(bytes, 0, 0, block.used);
+      block.bytes = bytes;
+    }
+    pool.releaseOverflow();
+    return true;
   }
 
   /** Appends a copy of the bytes. */
@@ -132,14 +159,12 @@ export class Backlog {
       if (head.next === null || head.readers > 0 || this.length - head.used < this.limitBytes) return;
       this.capacityBytes -= head.capacity;
       this.head = head.next;
-      if (head.isReusable && head.capacity === this.blockBytes && this.spare.length < MOST_SPARE_BLOCKS)
-        this.spare.push(head.bytes);
+      if (head.pool === this.pool) head.pool.giveBack(head.bytes, head.isReusable);
     }
   }
 
   private addBlock(): void {
-    const block = new Block(this.tail.end, this.spare.pop() ?? allocateBytes(this.blockBytes));
-    this.unneededSpare = Math.min(this.unneededSpare, this.spare.length);
+    const block = new Block(this.tail.end, this.pool);
     this.capacityBytes += block.capacity;
     this.tail.next = block;
     this.tail = block;
@@ -147,8 +172,8 @@ export class Backlog {
   }
 }
 
-function blockSizeFor(backlogBytes: number): number {
-  return Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG));
+function poolFor(backlogBytes: number): BlockPool {
+  return new BlockPool(Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG)), backlogBytes);
 }
 
 /** The position of a replica in the stream. */

@@ -37,6 +37,7 @@ import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-ov
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { DatasetOrigins } from './master/dataset-origin.js';
 import { FullSync } from './master/full-sync.js';
+import { LaggingReplicas } from './master/lagging-replicas.js';
 import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import { replicationMemory } from './memory.js';
@@ -449,6 +450,7 @@ export class Replication {
       this.ownRole.effects.tick();
       this.periodicWork.run(server.steadyNowMs);
     });
+    server.memory.pressure.releasable.push(new LaggingReplicas(server, this.history.stream, this.replicas));
     server.replicationMemory = () =>
       replicationMemory(
         this.history,

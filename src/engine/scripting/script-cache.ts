@@ -7,6 +7,7 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { BytesMap } from '../../base/resp/bytes-map.js';
 import type { Request } from '../../base/resp/request.js';
 import { PROCESS_IS_FULL } from '../server/memory/memory-usage.js';
+import type { ReleasableMemory } from '../server/memory/pressure.js';
 import type { Closure } from './lua/function.js';
 import { LuaSyntaxError } from './lua/error.js';
 import { RecentScripts } from './recent-scripts.js';
@@ -30,12 +31,14 @@ const MOST_EVICTABLE_BYTES = 64 * 1024 * 1024;
 const LEAST_EVICTABLE_BYTES = 8 * 1024 * 1024;
 const MAXMEMORY_SHARE = 1 / 4;
 const PROCESS_SHARE = 1 / 16;
-/** Redis and Valkey keep this many scripts of EVAL, whatever their size. */
-const FEWEST_KEPT_SCRIPTS = 500;
+/** Redis and Valkey keep this many scripts of EVAL, whatever their size. Here they must fit those shares. */
+const MIN_KEPT_SCRIPTS = 500;
+/** This much stays under pressure, which covers the scripts of usual applications. */
+const PRESSURE_BYTES = 1024 * 1024;
 /** One eviction frees this share of the memory, because it also empties the caches of recent scripts. */
 const EVICTED_SHARE = 1 / 32;
 
-export class ScriptCache {
+export class ScriptCache implements ReleasableMemory {
   private readonly scripts = new BytesMap<CachedScript>();
   /** The scripts that may be evicted, the oldest first. */
   private readonly evictable = new BytesMap<CachedScript>();
@@ -91,13 +94,30 @@ export class ScriptCache {
     if (this.evictable.delete(script.sha)) this.evictableBytes -= bytesOf(script);
   }
 
-  /** Evicts the oldest scripts. One that was used moves to the end instead. */
+  countedBytes(): number {
+    return Math.max(0, this.evictableBytes - PRESSURE_BYTES);
+  }
+
+  release(): boolean {
+    if (this.evictableBytes <= PRESSURE_BYTES) return false;
+    this.evictUntil(() => this.evictableBytes <= PRESSURE_BYTES);
+    return true;
+  }
+
   private makeRoom(): void {
-    const { evictable, limitBytes } = this;
-    if (this.evictableBytes <= limitBytes || evictable.size <= FEWEST_KEPT_SCRIPTS) return;
+    const { shareBytes } = this;
+    const fits = (share: number): boolean =>
+      this.evictableBytes <=
+      share *
+        (this.evictable.size > MIN_KEPT_SCRIPTS ? Math.min(MOST_EVICTABLE_BYTES, shareBytes) : shareBytes);
+    if (!fits(1)) this.evictUntil(() => fits(1 - EVICTED_SHARE));
+  }
+
+  /** Evicts the oldest scripts. One that was used moves to the end instead. */
+  private evictUntil(isEnough: () => boolean): void {
+    const { evictable } = this;
     for (const script of evictable.values()) {
-      if (this.evictableBytes <= limitBytes * (1 - EVICTED_SHARE) || evictable.size <= FEWEST_KEPT_SCRIPTS)
-        break;
+      if (isEnough()) break;
       evictable.delete(script.sha);
       if (script.isUsed) {
         script.isUsed = false;
@@ -113,14 +133,14 @@ export class ScriptCache {
     this.recentBySource.clear();
   }
 
-  private get limitBytes(): number {
+  private get shareBytes(): number {
     const { config, memory } = this.scripting.server;
     const maxmemory = memoryLimitBytes(config.values);
     const shareBytes = Math.min(
       maxmemory === 0 ? Infinity : maxmemory * MAXMEMORY_SHARE,
       memory.process.limitBytes * PROCESS_SHARE,
     );
-    return Math.max(LEAST_EVICTABLE_BYTES, Math.min(MOST_EVICTABLE_BYTES, shareBytes));
+    return Math.max(LEAST_EVICTABLE_BYTES, shareBytes);
   }
 
   private loadSource(source: string): CachedScript | string {

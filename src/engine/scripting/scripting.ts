@@ -72,6 +72,7 @@ export class Scripting implements ScriptHost {
     this.functions = new FunctionStore(this);
     server.functions = this.functions;
     server.scriptMemory = () => this.memory();
+    server.memory.pressure.releasable.push(this.cache);
     server.scriptBytes = () => this.cache.bytes + this.functions.bytes;
     server.commands.register([...evalCommands(this), scriptCommand(this), ...functionCommands(this)]);
     server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, request) => {

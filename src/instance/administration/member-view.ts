@@ -114,7 +114,7 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. Only the clock's correction and work that needs a turn cause a notice. */
+  /** INFO does not have these. Only the clock's correction, exhausted memory and work that needs a turn cause a notice. */
   private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
@@ -126,6 +126,7 @@ export class MemberView {
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       aof_rewrite_waiting: this.isRewriteWaiting,
       full_sync_needed: this.replication.fullSync.isNeededByMember,
+      memory_exhausted: this.server.memory.pressure.isExhausted,
       usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
     };
   }
@@ -155,6 +156,7 @@ export class MemberView {
       this.isRewriteWaiting,
       this.replication.fullSync.isNeededByMember,
       status.aofLastWriteOk,
+      this.server.memory.pressure.isExhausted,
       role?.link.host,
       role?.link.port,
       role?.link.isUp,

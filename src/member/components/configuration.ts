@@ -17,6 +17,7 @@ import {
   type MemberName,
   type PortKind,
 } from '../model/member-list.js';
+import { bufferLines } from '../model/memory-budget.js';
 import type { MemberSettings, Source } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
@@ -42,11 +43,12 @@ export type ServerRole =
 /** @param loadsSnapshot the data are in a snapshot, which a server with `appendonly yes` would ignore */
 export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSnapshot: boolean): string[] {
   const { settings, users, passwordHashes } = facts;
-  const { config, maxMemoryBytes, zone } = settings;
+  const { config, maxMemoryBytes, bufferBytes, zone } = settings;
   return [
     `maxmemory ${maxMemoryBytes}`,
     ...(config.hasBacklogSize === true ? [] : ['repl-backlog-follows-maxmemory yes']),
     'maxmemory-clients 50%',
+    ...(bufferBytes === undefined ? [] : bufferLines(bufferBytes, config.hasOutputLimits === true)),
     'repl-diskless-sync-delay 0',
     'save ""',
     'aof-checksum yes',

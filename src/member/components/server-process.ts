@@ -20,6 +20,7 @@ import {
   COMMAND_TIMEOUT_MS,
   CRASH_BACKOFF_MS,
   CRASH_WINDOW_MS,
+  MEMORY_RESTART_GAP_MS,
   PROGRESS_LOG_MS,
   RETRY_MS,
   SERVER_RETRY_MS,
@@ -83,6 +84,7 @@ export class ServerProcess {
   private retry: Timer | null = null;
   private timeouts = 0;
   private shutOutAtMs = Infinity;
+  private memoryRestartAtMs = -Infinity;
   private progressDueAtMs = Infinity;
   private exitsAtMs: number[] = [];
   /** By subject: the command that the process has accepted last, or is being sent. */
@@ -260,6 +262,7 @@ export class ServerProcess {
     if (this.view === null) this.readLater();
     else if (reading === 'again') this.read();
     this.restartIfShutOut([error, ...replies]);
+    this.restartIfExhausted();
     if (former?.revision !== this.view?.revision) this.context.onChange();
   }
 
@@ -302,6 +305,18 @@ export class ServerProcess {
     if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS) return;
     this.context.log.warning(
       `Restarting the server, because a command has changed it so that it refuses its member: ${refusal.message}`,
+    );
+    this.stop(() => undefined);
+  }
+
+  /** Only a new process gets back the memory that the allocator keeps. The master switches over before it exits. */
+  private restartIfExhausted(): void {
+    const { view, nowMs } = this;
+    if (view?.info.get('memory_exhausted') !== '1' || view.shared.master !== null) return;
+    if (nowMs - this.memoryRestartAtMs < MEMORY_RESTART_GAP_MS) return;
+    this.memoryRestartAtMs = nowMs;
+    this.context.log.warning(
+      'Restarting the server, because it refuses writes near its memory limit although its data need much less.',
     );
     this.stop(() => undefined);
   }

@@ -7,6 +7,7 @@ import type { TlsServerSettings } from '../../base/platform/tls.js';
 import type { ProxySettings } from '../../proxy/settings.js';
 import type { ShardId } from './layout.js';
 import type { MemberList, MemberName } from './member-list.js';
+import type { MemoryBudget } from './memory-budget.js';
 import type { ProcessLimits } from './process-limits.js';
 
 /** The settings that a proxy without a member needs too. */
@@ -62,6 +63,8 @@ export interface MemberSettings extends AccessSettings {
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
   readonly maxMemoryBytes: number;
+  /** Absent: the defaults of a server outside a member. */
+  readonly bufferBytes?: MemoryBudget['bufferBytes'];
   /** By `--maxmemory`, and not derived from the machine. */
   readonly isMaxMemoryGiven?: boolean;
   /** Absolute paths, for the server. */
@@ -86,6 +89,7 @@ export interface OperatorConfig {
   readonly manifestFile: string;
   readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
+  readonly hasOutputLimits?: boolean;
 }
 
 /** The server of `--replicate-from`. */

@@ -59,6 +59,7 @@ export interface ServedOptions {
   readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
   readonly refusesWhenCutOff?: boolean;
   readonly maxMemoryBytes?: number;
+  readonly bufferBytes?: MemberSettings['bufferBytes'];
   readonly zone?: string;
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
@@ -356,6 +357,7 @@ export class ServedWorld {
       busyTimeoutMs:
         options.busyTimeoutMs ?? (options.watchesMachines === true ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
       maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
+      bufferBytes: options.bufferBytes,
       isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
       tlsFiles: null,
       config: {

@@ -42,6 +42,17 @@ describe('Backlog', () => {
     expect(buffers.size).toBeLessThan(24);
   });
 
+  it('gives up the memory of a lag when no reader needs it, without another write, and keeps its bytes', () => {
+    const backlog = new Backlog(SIZE, toOffset(0));
+    const lagging = backlog.open(toOffset(1));
+    backlog.append(streamBytes(1, 10 * SIZE));
+    expect([backlog.releaseOverflow(), backlog.overflowBytes > 8 * SIZE]).toEqual([false, true]);
+    expect(readAll(lagging)).toEqual(streamBytes(1, 10 * SIZE));
+    for (let second = 0; second < 6; second++) backlog.releaseSpare();
+    expect(backlog.overflowBytes).toBe(0);
+    expect(readAll(backlog.open(backlog.first))).toEqual(streamBytes(backlog.first, backlog.length));
+  });
+
   it('has a size of at least 16 KiB', () => {
     expect(new Backlog(1, toOffset(0)).sizeBytes).toBe(SIZE);
   });

@@ -34,6 +34,7 @@ import {
   type MemberList,
   type MemberName,
 } from '../../../member/model/member-list.js';
+import { memoryBudget } from '../../../member/model/memory-budget.js';
 import { processLimits } from '../../../member/model/process-limits.js';
 import type {
   AccessSettings,
@@ -47,15 +48,8 @@ import { listenTlsFor } from '../listen-tls.js';
 import type { ServeFlags } from './serve-command.js';
 
 const MIB = 1024 * 1024;
-/** The memory of a member without data. */
-const IDLE_BYTES = 220 * MIB;
-/** The same for each further server of a member. */
-const IDLE_SERVER_BYTES = 70 * MIB;
 /** The memory of the follower of `--backup`, which any member may have to run. */
 const BACKUP_BYTES = 160 * MIB;
-/** The rest leaves room for the allocator, for replies and for the writes during a snapshot. */
-const DATA_SHARE = 0.55;
-const LEAST_MAX_MEMORY_BYTES = 32 * MIB;
 
 function refuse(problem: string): never {
   throw new ServeError('BAD_SETTING', problem);
@@ -202,8 +196,8 @@ export function memberSettings(
   const backupBytes = flags.backup === undefined ? 0 : BACKUP_BYTES;
   const serverCount =
     flags.shards === undefined ? 1 : Math.ceil((SHARD_SIZE * flags.shards) / access.list.names.length);
-  const idleBytes = IDLE_BYTES + IDLE_SERVER_BYTES * (serverCount - 1);
   const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
+  const budget = memoryBudget(shareBytes, serverCount);
   return {
     ...access,
     presentList:
@@ -230,9 +224,8 @@ export function memberSettings(
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
     busyTimeoutMs: flags.busyTimeout ?? (flags.downAfter === undefined ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
     watchesMachines: flags.downAfter === undefined,
-    maxMemoryBytes:
-      flags.maxmemory ??
-      Math.max(LEAST_MAX_MEMORY_BYTES, MIB * Math.floor((DATA_SHARE * (shareBytes - idleBytes)) / MIB)),
+    maxMemoryBytes: flags.maxmemory ?? budget.dataBytes,
+    bufferBytes: budget.bufferBytes,
     isMaxMemoryGiven: flags.maxmemory !== undefined,
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
@@ -302,6 +295,7 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
     hasUsers: lines.users.length > 0,
+    hasOutputLimits: lines.places.has('client-output-buffer-limit'),
     hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }

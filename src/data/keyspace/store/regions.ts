@@ -11,7 +11,7 @@ import { isAllocationFailure } from '../../../base/platform/is-error.js';
 import { withView } from '../../../base/resp/byte-ranges.js';
 import { classOf, classOfHole, CLASS_COUNT } from './block-sizes.js';
 
-const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
+export const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
 const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
 /** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
 const GROWTH = 1 / 16;

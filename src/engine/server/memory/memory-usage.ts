@@ -11,6 +11,7 @@ import type { Command } from '../dispatch/command.js';
 import { Eviction } from './eviction.js';
 import { GateRank, type Gate } from '../dispatch/gates.js';
 import type { Server } from '../server.js';
+import { MemoryPressure } from './pressure.js';
 import { DOES_NOT_FIT, ProcessMemory } from './process-memory.js';
 
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
@@ -39,6 +40,7 @@ export class MemoryUsage implements Gate {
   readonly startupBytes = STARTUP_BYTES;
   peakBytes = STARTUP_BYTES;
   readonly process: ProcessMemory;
+  readonly pressure: MemoryPressure;
   /** Called before an eviction. Returns true if a slot move holds the missing memory, and is about to free it. */
   reclaimFromMoves: (() => boolean) | null = null;
   private readonly eviction: Eviction;
@@ -49,6 +51,7 @@ export class MemoryUsage implements Gate {
   constructor(private readonly server: Server) {
     this.eviction = new Eviction(server);
     this.process = new ProcessMemory(server.platform.memory, server.log);
+    this.pressure = new MemoryPressure(server, this.process);
   }
 
   /** Called when all parts whose memory counts are composed. */
@@ -95,6 +98,7 @@ export class MemoryUsage implements Gate {
     // Clients are evicted at the end of the turn, when the memory of this turn's clients is known.
     if (limitsClients) server.scheduleTurnEnd();
     this.process.check(this.read());
+    this.pressure.check();
     if (values.maxmemory > 0 || this.process.isNearLimit) server.gates.add(this);
     else server.gates.remove(this);
   }
@@ -104,6 +108,7 @@ export class MemoryUsage implements Gate {
     if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
     const hasRoom = this.process.takenBytes < this.withinLimitUpTo || this.makeRoom();
     if (this.process.isNearLimit) this.process.noteCount(this.read());
+    if (this.process.isFull && command.deniedWhenOutOfMemory) this.pressure.relieveProcess();
     if (hasRoom && !this.process.isFull)
       return request.end - request.start > SMALL_UNIT_BYTES ? this.refusalOfLarge(command, request) : null;
     const { transaction } = client;
@@ -185,7 +190,7 @@ export class MemoryUsage implements Gate {
     }
     const result = this.eviction.makeRoom(() => this.isWithinLimit());
     if (result === 'more') this.scheduleEviction();
-    return result !== 'stuck' || server.config.values.maxmemory === 0;
+    return result !== 'stuck' || server.config.values.maxmemory === 0 || this.pressure.relieveMaxmemory();
   }
 
   /** A replica leaves eviction to its master. While writes are paused the dataset must not change. */

@@ -36,6 +36,8 @@ export class ProcessMemory {
   /** No command that needs memory may run. */
   isFull = false;
   limitBytes = Infinity;
+  /** At the last reading. */
+  residentBytes = 0;
   /** A running script hears of the bytes that its commands are about to take. */
   requester: { noteRequest(bytes: number): void } | null = null;
   /** The memory that the process may still take, at the last reading. */
@@ -113,10 +115,25 @@ export class ProcessMemory {
     return this.fits(bytes);
   }
 
+  /** Called after much memory was released. */
+  collectAndRead(): void {
+    this.collect();
+    this.read(this.countedBytes);
+  }
+
+  /** Whether a new process whose own count is this would accept writes. */
+  wouldFit(countedBytes: number): boolean {
+    return countedBytes <= this.fittingBytes;
+  }
+
+  private get fittingBytes(): number {
+    return Math.max(0, (this.readings.limitBytes() * RESIDENT_SHARE - IDLE_BYTES) / PEAK_FACTOR);
+  }
+
   /** Warns if the process could reach its limit before keys are evicted. */
   checkMaxmemory(maxmemory: number): void {
     const limitBytes = this.readings.limitBytes();
-    const fittingBytes = Math.max(0, (limitBytes * RESIDENT_SHARE - IDLE_BYTES) / PEAK_FACTOR);
+    const { fittingBytes } = this;
     if (maxmemory <= fittingBytes) return;
     this.log.warning(
       `WARNING: maxmemory of ${megabytes(maxmemory)} does not fit in the memory limit of ${megabytes(limitBytes)}. ` +
@@ -169,6 +186,7 @@ export class ProcessMemory {
     const [systemBytes, heapBytes] = [readings.limitBytes(), readings.heapLimitBytes()];
     const [residentBytes, heapUsedBytes] = [readings.residentBytes(), readings.heapUsedBytes()];
     this.limitBytes = Math.min(systemBytes, heapBytes);
+    this.residentBytes = residentBytes;
     this.freeBytes = Math.min(
       systemBytes * RESIDENT_SHARE - residentBytes,
       heapBytes * HEAP_SHARE - heapUsedBytes,

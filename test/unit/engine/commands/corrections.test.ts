@@ -1,5 +1,6 @@
 /** The faults of Redis 7.2 that Redis 8.8 and Valkey 9.1 have fixed, where the differential tests do not reach them. */
 import { describe, expect, it } from 'vitest';
+import { LOAD_EVICTABLE } from '../../../../src/base/resp/observers.js';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { startPair } from '../../../support/replication-world.js';
 import type { TestReply } from '../../../support/resp.js';
@@ -97,6 +98,15 @@ describe('the cache of scripts', () => {
     expect(cachedScripts).toBeGreaterThan(500);
     expect(cachedScriptBytes).toBeLessThan(9 * 1024 * 1024);
     expect(run(client, 'INFO stats')).toContain(`evicted_scripts:${2504 - cachedScripts}\r\n`);
+  });
+
+  it('keeps fewer than 500 scripts of EVAL if they would exceed their share of maxmemory, also those that a proxy loads', () => {
+    const server = new TestServer({ maxmemory: '32mb' });
+    new Scripting(server.server);
+    const client = server.connect();
+    for (let i = 0; i < 100; i++)
+      client.call('SCRIPT', LOAD_EVICTABLE, `return ${i} --${'x'.repeat(200_000)}`);
+    expect(server.server.scriptMemory().cachedScriptBytes).toBeLessThan(9 * 1024 * 1024);
   });
 });
 

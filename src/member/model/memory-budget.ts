@@ -1,0 +1,63 @@
+/** Divides a member's memory among the data and the buffers of its servers. Explicit settings override the results. Pure. */
+
+const MIB = 1024 * 1024;
+/** The memory of an idle member with one server. */
+const IDLE_BYTES = 220 * MIB;
+/** The same for each further server of a member. */
+const IDLE_SERVER_BYTES = 70 * MIB;
+/** The rest is for the allocator, for the writes during a snapshot, and for the buffers below. */
+const DATA_SHARE = 0.55;
+const MIN_DATA_BYTES = 32 * MIB;
+/** As in Redis, a client may exceed a quarter of its limit for a minute. */
+const SOFT_SHARE = 1 / 4;
+const SOFT_SECONDS = 60;
+
+/** Each buffer's share of a server's memory. The maximum is the default of a server outside a member. */
+const BUFFERS = {
+  replicas: { share: 1 / 8, minMib: 16, maxMib: 256 },
+  subscriber: { share: 1 / 16, minMib: 8, maxMib: 32 },
+  sessions: { share: 1 / 16, minMib: 8, maxMib: 64 },
+  messages: { share: 1 / 32, minMib: 4, maxMib: 16 },
+} as const;
+
+export interface MemoryBudget {
+  /** The default of `maxmemory`, which the member's servers share. */
+  readonly dataBytes: number;
+  /** The limits for each server. */
+  readonly bufferBytes: Readonly<Record<keyof typeof BUFFERS, number>>;
+}
+
+/** @param memberBytes the member's part of its machine or container, without that of a backup */
+export function memoryBudget(memberBytes: number, serverCount: number): MemoryBudget {
+  const freeBytes = memberBytes - IDLE_BYTES - IDLE_SERVER_BYTES * (serverCount - 1);
+  const bytesOf = (name: keyof typeof BUFFERS): number => {
+    const { share, minMib, maxMib } = BUFFERS[name];
+    return MIB * Math.max(minMib, Math.min(maxMib, Math.floor((share * freeBytes) / serverCount / MIB)));
+  };
+  return {
+    dataBytes: Math.max(MIN_DATA_BYTES, MIB * Math.floor((DATA_SHARE * freeBytes) / MIB)),
+    bufferBytes: {
+      replicas: bytesOf('replicas'),
+      subscriber: bytesOf('subscriber'),
+      sessions: bytesOf('sessions'),
+      messages: bytesOf('messages'),
+    },
+  };
+}
+
+/**
+ * The lines for a server's configuration.
+ * @param hasOutputLimits `--config` has that directive. The members compare all its classes, so none may depend on the machine.
+ */
+export function bufferLines(
+  { replicas, subscriber, sessions, messages }: MemoryBudget['bufferBytes'],
+  hasOutputLimits: boolean,
+): string[] {
+  const outputLine = (kind: string, bytes: number): string =>
+    `client-output-buffer-limit ${kind} ${bytes} ${bytes * SOFT_SHARE} ${SOFT_SECONDS}`;
+  return [
+    ...(hasOutputLimits ? [] : [outputLine('replica', replicas), outputLine('pubsub', subscriber)]),
+    `session-max-memory ${sessions}`,
+    `message-backlog-size ${messages}`,
+  ];
+}

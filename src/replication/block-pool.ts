@@ -1,0 +1,84 @@
+/**
+ * The buffers of a backlog's blocks.
+ *
+ * The C library does not return freed buffers of this size to the system. So the blocks for the configured size are reused for good. Those
+ * for a lagging replica are cut from large slabs, which the system does get back when the lag is over.
+ */
+import { allocateBytes, withView } from '../base/resp/byte-ranges.js';
+import { blockCounts, usesRegions } from '../data/keyspace/store/blocks.js';
+import { SMALLEST_REGION_BYTES } from '../data/keyspace/store/regions.js';
+
+/** In a process that is not only a server, a slab has this many blocks. */
+const BLOCKS_PER_SMALL_SLAB = 16;
+/** The permanent blocks exceed the configured size by this share, for the usual lag of replicas. */
+const LAG_SHARE = 1 / 4;
+
+export class BlockPool {
+  /** Counts the blocks that were taken from slabs. */
+  overflowCount = 0;
+  private readonly maxPermanentCount: number;
+  private permanentCount = 0;
+  private readonly freePermanent: Buffer[] = [];
+  private freeOverflow: Buffer[] = [];
+  /** The part of the newest slab that was never used. Its pages take no memory. */
+  private slabRest: Buffer | null = null;
+  private slabBytes = 0;
+
+  constructor(
+    readonly blockBytes: number,
+    backlogBytes: number,
+  ) {
+    this.maxPermanentCount = Math.ceil((backlogBytes * (1 + LAG_SHARE)) / blockBytes) + 2;
+  }
+
+  /** The memory of the slabs, as far as it was used. */
+  get overflowBytes(): number {
+    return this.slabBytes - (this.slabRest?.length ?? 0);
+  }
+
+  take(): Buffer {
+    return this.takePermanent() ?? this.takeOverflow();
+  }
+
+  /** Null if all are in use. */
+  takePermanent(): Buffer | null {
+    const free = this.freePermanent.pop();
+    if (free !== undefined || this.permanentCount === this.maxPermanentCount) return free ?? null;
+    this.permanentCount++;
+    return allocateBytes(this.blockBytes);
+  }
+
+  /** @param isReusable false if a socket may still read the buffer */
+  giveBack(bytes: Buffer, isReusable: boolean): void {
+    if (isReusable) (isOverflow(bytes) ? this.freeOverflow : this.freePermanent).push(bytes);
+    else if (!isOverflow(bytes)) this.permanentCount--;
+  }
+
+  /** Leaves the slabs to the garbage collector. None of their blocks may be in use. */
+  releaseOverflow(): void {
+    blockCounts.garbageBytes += this.slabBytes;
+    this.freeOverflow = [];
+    this.slabRest = null;
+    this.slabBytes = 0;
+  }
+
+  private takeOverflow(): Buffer {
+    const { blockBytes } = this;
+    this.overflowCount++;
+    const free = this.freeOverflow.pop();
+    if (free !== undefined) return free;
+    if (this.slabRest === null || this.slabRest.length < blockBytes) {
+      this.slabRest = Buffer.allocUnsafeSlow(
+        usesRegions() ? SMALLEST_REGION_BYTES : BLOCKS_PER_SMALL_SLAB * blockBytes,
+      );
+      this.slabBytes += this.slabRest.length;
+    }
+    const bytes = withView(this.slabRest.subarray(0, blockBytes));
+    this.slabRest = this.slabRest.subarray(blockBytes);
+    return bytes;
+  }
+}
+
+export function isOverflow(bytes: Buffer): boolean {
+  return bytes.buffer.byteLength > bytes.length;
+}
