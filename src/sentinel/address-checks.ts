@@ -86,12 +86,12 @@ export class AddressChecks {
   }
 
   /** While a server answers, a sentinel that could not be verified is not needed: it would have told that server to follow the new master. */
-  #ifTrusted({ master, trust }: Peer, then: () => void): void {
+  #ifTrusted({ master, trust, isDoubtful }: Peer, then: () => void): void {
     const { servers, settings } = master;
     const nowMs = this.sentinel.nowMs();
     if (settings.authPass === '' || trust === 'verified' || servers.every(({ suspected }) => suspected))
       return then();
-    if (trust === 'unverified') return;
+    if (isDoubtful) return;
     if (servers.every(({ link }) => link.suspicion.isOverdue(nowMs, SILENCE_MS))) then();
     // The sentinel has passed the check of senders before the restart, if the servers permit that check.
     else this.sentinel.senderChecks.ifPossible(master, then);

@@ -13,6 +13,9 @@ import type { Peer } from './instances/peer.js';
 import { serverHelloGapMs } from './periods.js';
 import type { Sentinel } from './sentinel.js';
 
+/** A probation lasts for so many periods of hellos. */
+const PROBATION_HELLOS = 3;
+
 /** The parts of the sentinel that hellos use. */
 export type HelloContext = Pick<
   Sentinel,
@@ -132,6 +135,8 @@ export class Hellos {
   }
 
   #admit(master: MonitoredMaster, hello: Hello, sender: InstanceAddress): void {
+    const disputed = master.peers.get(hello.runId);
+    if (disputed !== undefined) disputed.undisputedSinceMs = this.sentinel.nowMs();
     this.sentinel.senderChecks.check(master, hello, sender, (trust) => {
       const before = master.peers.get(hello.runId);
       const peer = this.#findOrAddPeer(master, hello, sender);
@@ -148,6 +153,9 @@ export class Hellos {
   #process(master: MonitoredMaster, hello: Hello, peer: Peer): void {
     this.sentinel.learnEpoch(hello.currentEpoch);
     peer.lastHelloReceivedMs = this.sentinel.nowMs();
+    const undisputedMs = peer.lastHelloReceivedMs - peer.undisputedSinceMs;
+    if (peer.trust === 'probation' && undisputedMs >= PROBATION_HELLOS * this.#serverGapMs)
+      peer.trust = 'verified';
     if (hello.configEpoch < master.configEpoch) return;
     const applies = (address: InstanceAddress): boolean =>
       this.sentinel.isWatched(master) &&

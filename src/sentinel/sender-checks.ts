@@ -113,11 +113,11 @@ export class SenderChecks {
         // Ids are public, and the list proves neither a port nor an address behind a NAT. So a sentinel that answers stays where it is.
         if (
           known?.elector.reachable === true &&
-          known.trust !== 'unverified' &&
+          !known.isDoubtful &&
           (!isAtAddress || known.address.ip === ip)
         )
           return;
-        admit(isAtAddress ? trust : 'unverified');
+        admit(trust === 'verified' && !isAtAddress ? 'probation' : trust);
       };
       if (user === ownUser || user === '') admitAtAddress('verified');
       else

@@ -15,9 +15,10 @@ export type Protocol = Elector['protocol'];
 
 /**
  * `verified`: a server has shown the sentinel's connection. `unverified`: that check was not possible (sender-checks.ts). `assumed`: it is
- * from the configuration file, or from a time without `auth-pass`.
+ * from the configuration file, or from a time without `auth-pass`. `probation`: a server has shown the connection, but from another
+ * address, as behind a NAT. If the id is stolen, its owner's hellos contradict the address soon; otherwise the sentinel becomes verified.
  */
-export type PeerTrust = 'verified' | 'unverified' | 'assumed';
+export type PeerTrust = 'verified' | 'probation' | 'unverified' | 'assumed';
 
 export class Peer extends Instance {
   readonly role = 'sentinel';
@@ -26,6 +27,8 @@ export class Peer extends Instance {
 
   protocol: Protocol = 'unknown';
   trust: PeerTrust = 'assumed';
+  /** Since when no hello has named another address for its id. */
+  undisputedSinceMs: number;
   lastHelloReceivedMs: number;
   /** When it was last asked about the master; null if not asked during this suspicion. */
   askedMs: number | null = null;
@@ -43,7 +46,7 @@ export class Peer extends Instance {
     super(master.watcher, link);
     this.master = master;
     this.runId = runId;
-    this.lastHelloReceivedMs = nowMs;
+    this.lastHelloReceivedMs = this.undisputedSinceMs = nowMs;
   }
 
   protected get self(): this {
@@ -52,6 +55,10 @@ export class Peer extends Instance {
 
   get name(): string {
     return this.runId;
+  }
+
+  get isDoubtful(): boolean {
+    return this.trust === 'unverified' || this.trust === 'probation';
   }
 
   get downAfterMs(): number {

@@ -196,3 +196,16 @@ test('vedette status reads all servers, but does not log in at the one that only
   expect([...byAddress.values()].filter(({ kind }) => kind === 'server')).toHaveLength(2);
   expect(group.falseMaster.received).toEqual([]);
 });
+
+test('an address that the servers do not see is verified only if no hello contradicts it', () => {
+  const group = new Deployment(RIGHTS['may list clients']);
+  const trustOf = (name: string) =>
+    group.sentinel('sentinel-1').masters.get(MASTER_NAME)!.peers.get(group.sentinel(name).myId)!.trust;
+  for (const [index, name] of ['sentinel-2', 'sentinel-3'].entries())
+    group.call(name, 'SENTINEL', 'CONFIG', 'SET', 'announce-ip', `10.9.9.${index}`);
+  group.call('sentinel-1', 'SENTINEL', 'RESET', MASTER_NAME);
+  for (let count = 0; count < 4; count++)
+    group.forge(group.falseSentinel.host, group.sentinel('sentinel-2').myId);
+  expect([trustOf('sentinel-2'), trustOf('sentinel-3')]).toEqual(['probation', 'verified']);
+  expect(group.falseMaster.received).toEqual([]);
+});
