@@ -430,7 +430,6 @@ export class Client implements ConnectionHandler {
     stalls.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
     runQueue.endSlice(this);
     if (this.waitList !== null) (this.queued ??= new QueuedInput(this)).onQueued(!isResuming && !isLoneRead);
-    else this.queued?.onDequeued();
     this.processing = false;
   }
 

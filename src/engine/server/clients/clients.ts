@@ -161,7 +161,6 @@ export class Clients {
     server.monitors.delete(client);
     server.pause.forget(client);
     server.runQueue.remove(client);
-    client.queued?.onDequeued();
     server.longArguments.forget(client);
     server.keyHolds.forget(client);
     server.discardTransaction(client);

@@ -128,6 +128,7 @@ export class RunQueue {
   remove(client: Client): void {
     client.waitList?.waiting.delete(client);
     client.waitList = null;
+    client.queued?.onDequeued();
   }
 
   /** Called when the output of a turn has been written. */
