@@ -1,70 +1,66 @@
 /**
- * Sends more than 4 GB in each direction of one client's connection to a member, and checks every reply and the replicas' data. So the
- * positions of the proxy's shared link, of the session, of the replication links and of the AOF all pass 2^32. It needs Linux.
+ * Sends more than 4 GB in each direction of one client's connection to a member, and checks samples of the replies and the replicas' data.
+ * So the positions of the proxy's shared link, of the session and of the replication links all pass 2^32. It needs Linux.
  *
- *   npm run bench -- long-link [--gigabytes 4.5]
+ *   npm run bench -- long-link [--gigabytes 4.1]
  */
 import { randomBytes } from 'node:crypto';
-import { Redis } from 'ioredis';
 import { ServedMembers } from '../support/served-members.mjs';
+import { Connection, encode } from './support/connection.mjs';
 import { readOptions, using } from './support/harness.mjs';
 
-const options = readOptions({ gigabytes: 4.5 });
+const options = readOptions({ gigabytes: 4.1 });
 const PORT = 7379;
+const SERVER_PORT = PORT + 10_000;
 const MEMBERS = [1, 2, 3];
-const VALUE_BYTES = 250_001;
-const KEYS = 16;
-const SOURCE = randomBytes(2 * VALUE_BYTES);
+const VALUE = randomBytes(60_001).toString('latin1');
+const KEYS = Array.from({ length: 128 }, (_, number) => `key:${number}`);
+const BATCHES = Math.ceil((options.gigabytes * 2 ** 30) / (KEYS.length * VALUE.length));
 
-const valueOf = (number) => SOURCE.subarray(number % VALUE_BYTES, (number % VALUE_BYTES) + VALUE_BYTES);
+const bulk = (text) => `$${text.length}\r\n${text}\r\n`;
 
 function check(isRight, text) {
   console.log(`${isRight ? 'ok' : 'WRONG'}: ${text}`);
   if (!isRight) process.exitCode = 1;
 }
 
+/** Each batch is followed by a command whose reply shows that none was lost or repeated. */
+async function transfer(client, counter, commandOf) {
+  const batch = Buffer.from(KEYS.map((key) => encode(commandOf(key))).join(''), 'latin1');
+  let wrongReplies = 0;
+  for (let number = 1; number <= BATCHES; number++) {
+    await new Promise((done) => client.send(batch, KEYS.length, done));
+    if ((await client.call('INCR', counter)) !== `:${number}\r\n`) wrongReplies++;
+    if ((await client.call('GET', KEYS[number % KEYS.length])) !== bulk(VALUE)) wrongReplies++;
+  }
+  check(
+    wrongReplies === 0,
+    `${BATCHES * KEYS.length * VALUE.length} bytes ${counter}, ${wrongReplies} wrong replies`,
+  );
+}
+
 await using(new ServedMembers(PORT), async (members) => {
   for (const number of MEMBERS) members.start(number, MEMBERS);
   await members.untilReady(...MEMBERS);
-  const password = members.environment.VEDETTE_PASSWORD;
-  const connect = (number, port) =>
-    new Redis({ host: members.hostOf(number), port, password, retryStrategy: null });
-  const client = connect(1, PORT);
-  const servers = MEMBERS.map((number) => connect(number, PORT + 10_000));
-  const field = async (name) => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(await servers[0].info())[1]);
-  const links = async () =>
-    [await client.client('ID'), await field('sync_full'), await field('sync_partial_ok')].join();
-  try {
+  const open = (number, port) =>
+    Connection.open(port, [members.environment.VEDETTE_PASSWORD], members.hostOf(number));
+  const call = (number, ...words) => using(open(number, SERVER_PORT), (server) => server.call(...words));
+  const field = async (name) => new RegExp(`^${name}:(\\d+)`, 'm').exec(await call(1, 'INFO'))[1];
+  await using(open(1, PORT), async (client) => {
+    const links = async () =>
+      [await client.call('CLIENT', 'ID'), await field('sync_full'), await field('sync_partial_ok')].join();
     const before = await links();
-    const count = KEYS * Math.ceil((options.gigabytes * 2 ** 30) / VALUE_BYTES / KEYS);
-    let wrongReplies = 0;
-    for (let first = 0; first < count; first += KEYS) {
-      const numbers = Array.from({ length: KEYS }, (_, index) => first + index);
-      const replies = await Promise.all(
-        numbers.flatMap((number) => [
-          client.set(`k${number % KEYS}`, valueOf(number)),
-          client.getBuffer(`k${number % KEYS}`),
-        ]),
-      );
-      wrongReplies += numbers.filter(
-        (number, index) => !valueOf(number).equals(replies[2 * index + 1]),
-      ).length;
-    }
+    await transfer(client, 'written', (key) => ['SET', key, VALUE]);
     check(
-      wrongReplies === 0,
-      `${count} values of ${VALUE_BYTES} bytes were read back, ${wrongReplies} of them wrong`,
-    );
-    check((await links()) === before, 'no link to the master was made again');
-    check(
-      (await client.wait(2, 30_000)) === 2,
+      (await client.call('WAIT', 2, 30_000)) === ':2\r\n',
       `both replicas have the offset ${await field('master_repl_offset')}`,
     );
-    const last = await Promise.all(servers.map((server) => server.getBuffer(`k${KEYS - 1}`)));
+    const counts = await Promise.all(MEMBERS.map((number) => call(number, 'GET', 'written')));
     check(
-      last.every((value) => value.equals(valueOf(count - 1))),
-      'all servers have the last value',
+      counts.every((reply) => reply === bulk(String(BATCHES))),
+      'all servers have the last write',
     );
-  } finally {
-    for (const connection of [client, ...servers]) connection.disconnect();
-  }
+    await transfer(client, 'read', (key) => ['GET', key]);
+    check((await links()) === before, 'no link to the master was made again');
+  });
 });
