@@ -41,7 +41,7 @@ export class SourceFeed {
 
   /** Resolves to the position of the snapshot. */
   async beginSnapshot(): Promise<Position> {
-    const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,15})$/.exec(await this.psync('?', -1)) ?? [];
+    const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,16})$/.exec(await this.psync('?', -1)) ?? [];
     if (replid === undefined) throw sourceError(this.server.address, 'it sends no snapshot');
     return { replid, offset: Number(offset) };
   }
