@@ -121,8 +121,10 @@ export class Rollback {
     const match = await new SourceIdentity(source, state).expect(shards, inventory);
     if (hasConsent || (phase !== 'complete' && phase !== 'exporting')) return;
     const keys = await source.keyCount(shards);
-    if (state.keyCount === 0 && keys > 0)
-      refuse(`The target has no keys, so a rollback would only delete the ${keys} of the source. ${REPLACE}`);
+    if (state.keyCount < keys * MIN_OVERLAP)
+      refuse(
+        `The target may have lost data: it has ${counted(state.keyCount, 'key')}, and a rollback would delete the ${keys} of the source. ${REPLACE}`,
+      );
     if (match === 'address' && !hasFence && (await overlap(source, target)) < MIN_OVERLAP)
       refuse(
         `${source.name} has restarted or is another server, and the target lacks most of its keys. ${REPLACE}`,

@@ -171,6 +171,30 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     expect(call('t1', 'DBSIZE')).toBe(305);
   });
 
+  test('is not deleted by an abort while the source is silent, empty or another one', async () => {
+    const { deployments, world, invariants, call, run, restartEmpty } = migration();
+    const recorded = { from: undefined };
+    await run(null, 'follow');
+    expect(await run(1, 'abort', { from: deployments.addressOf('other') })).toContain('is not the source');
+    world.pause('s1');
+    expect(await run(1, 'abort', recorded)).toContain('does not answer');
+    restartEmpty();
+    expect(await run(1, 'abort', recorded)).toMatch(/only 0% of the copy's keys.*--discard-copy/);
+    expect(call('t1', 'DBSIZE')).toBe(1500);
+    invariants.isAborting = true;
+    await run(0, 'abort', { discardCopy: true });
+    expect(call('t1', 'DBSIZE')).toBe(0);
+  });
+
+  test('in the source is not replaced by a target that has lost most keys', async () => {
+    const { call, run } = migration();
+    await run(null, 'follow');
+    await run(0, 'cutover');
+    for (const line of ['FLUSHALL', 'SET new 1']) call('t1', line);
+    expect(await run(1, 'rollback')).toContain('--replace-source');
+    expect(call('s1', 'DBSIZE')).toBe(1500);
+  });
+
   test('goes to the source again if that has lost it before its fence was removed', async () => {
     const { deployments, operator, call, run, restartEmpty } = migration();
     await run(null, 'follow');

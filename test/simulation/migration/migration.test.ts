@@ -13,7 +13,7 @@ async function startAgain(migration: MigrationWorld): Promise<void> {
   await migration.run(STEPS.rollback);
   migration.expectServing('source');
   migration.release();
-  await migration.run((context: MigrationContext) => abort(context, () => Promise.resolve()));
+  await migration.run((context: MigrationContext) => abort(context, () => Promise.resolve(), null));
 }
 
 describe('a migration', { timeout: 120_000 }, () => {

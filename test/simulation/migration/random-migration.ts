@@ -208,7 +208,7 @@ class RandomMigration {
     (await operator.finish(operator.start(step, { ...flags, ...sourceLost }))).kill();
   }
 
-  /** An abort is the consent to delete the copy, so this operator first makes sure that the source has the data. */
+  /** The abort has the consent to delete the copy, so this operator first makes sure that the source has the data. */
   private async abort(isInterrupted: boolean): Promise<void> {
     const { deployments, operator, invariants } = this;
     operator.killAll();
@@ -219,10 +219,11 @@ class RandomMigration {
       invariants.secured.clear();
       [invariants.isMigrating, invariants.isAborting] = [false, true];
     }
-    const running = operator.start('abort');
+    const start = (): RunningStep => operator.start('abort', { discardCopy: true });
+    const running = start();
     if (isInterrupted) await operator.pass(this.random.integer(60));
     if (isInterrupted) running.kill();
-    await operator.finish(running.isAlive || running.status !== null ? running : operator.start('abort'));
+    await operator.finish(running.isAlive || running.status !== null ? running : start());
     invariants.isAborting = false;
   }
 

@@ -33,6 +33,7 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly sourceLost?: true;
   readonly replaceCopy?: true;
   readonly replaceSource?: true;
+  readonly discardCopy?: true;
   readonly verify?: true;
   readonly yes?: true;
 }
@@ -62,7 +63,7 @@ export function addMigrateCommands(
     );
   const add = (step: Step, description: string): Command => {
     const command = migrate.command(step).description(description);
-    if (step !== 'abort') addSourceOptions(command);
+    addSourceOptions(command, step !== 'abort');
     command.requiredOption(
       '--to <address>',
       'the target: a member as HOST, HOST:PORT or URL, or a comma-separated list',
@@ -111,18 +112,15 @@ export function addMigrateCommands(
     )
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE);
-  add('abort', 'delete the copy before a cutover or after a rollback, and open the empty target').option(
-    '--yes',
-    'delete it without asking',
-  );
+  add('abort', 'delete the copy before a cutover or after a rollback, and open the empty target')
+    .option('--yes', 'delete it without asking')
+    .option('--discard-copy', 'delete it although the source does not answer, or lacks its keys');
 }
 
-function addSourceOptions(command: Command): void {
+function addSourceOptions(command: Command, isRequired: boolean): void {
+  const description = 'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL';
   command
-    .requiredOption(
-      '--from <address>',
-      'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL',
-    )
+    .addOption(new Option('--from <address>', description).makeOptionMandatory(isRequired))
     .option('--name <name>', "the master's name, if the source's sentinels monitor several")
     .option('--source-user <name>', 'user at the source')
     .option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD')

@@ -41,6 +41,12 @@ export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: W
   return openSide(platform, given, own, {}, onWarning);
 }
 
+/** Without `--from` the source is the one that the record names, as `HOST:PORT` or `HOST:PORT/MASTER`. */
+export function withRecordedSource(flags: MigrateFlags, { source = '' }: MigrationRecord): MigrateFlags {
+  const [from, ...name] = source.split('/');
+  return flags.from === undefined ? { ...flags, from, name: name.join('/') || undefined } : flags;
+}
+
 export function openSource(
   platform: Platform,
   flags: MigrateFlags,

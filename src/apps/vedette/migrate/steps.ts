@@ -5,7 +5,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { TlsFileError } from '../../../client/tls-files.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { abort } from '../../../operations/migration/abort.js';
+import { abort, type SourceOpener } from '../../../operations/migration/abort.js';
 import { check } from '../../../operations/migration/check.js';
 import { retrying, type MigrationContext } from '../../../operations/migration/context.js';
 import { Cutover } from '../../../operations/migration/cutover.js';
@@ -26,7 +26,7 @@ import { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
 import type { MigrateFlags, Step } from './migrate-command.js';
 import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
-import { openSource, openTarget } from './sides.js';
+import { openSource, openTarget, withRecordedSource } from './sides.js';
 
 const FINDINGS_STATUS = 2;
 const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
@@ -94,7 +94,9 @@ async function connectAndRun(
   try {
     const common = { platform, target, onEvent, waitMs: flags.wait };
     if (step === 'abort') {
-      await abort(common, confirm);
+      const opener: SourceOpener = (record) =>
+        openSource(platform, withRecordedSource(flags, record), record, onWarning);
+      await abort(common, confirm, flags.discardCopy === true ? null : opener);
       return { fields: {}, lines: ['The target is empty, and accepts writes.'] };
     }
     const state = await retrying(common, () => TargetState.read(target));
