@@ -50,7 +50,7 @@ export const GATE = ['short', 'change'];
 
 export const PARTS = {
   mutations: ['simulation/mutations/'],
-  seeds: within('simulation', 'seeds/pairs/ verdict-seeds'),
+  seeds: within('simulation', 'seeds/pairs/ verdict-seeds growth'),
   // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
   oracles: [],
   upgrades: ['upgrade/'],
@@ -64,7 +64,10 @@ export const PARTS = {
     'sentinel-libraries script-clients log-resumption tls-renewal',
   ),
   backups: within('integration/backup', 'drill places providers restore whole'),
-  migrations: within('integration/migration', 'steps sharding other-sources'),
+  migrations: [
+    'simulation/migration/migration',
+    ...within('integration/migration', 'steps sharding other-sources'),
+  ],
   tools: within(
     'integration',
     'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',

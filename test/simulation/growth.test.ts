@@ -1,14 +1,10 @@
-/** Members and a sidecar in virtual time go through rounds of client churn, failovers and reshardings, and nothing keeps growing. */
+/** Members, a sidecar and sentinels in virtual time go through rounds of client churn, failovers and reshardings, and nothing keeps growing. */
 import { expect, onTestFinished, test } from 'vitest';
 import { ClientConnection } from '../../src/client/connection.js';
 import { ScriptStore } from '../../src/proxy/script-store.js';
-import {
-  findGrowth,
-  measureCollections,
-  measureDirectories,
-  type Sizes,
-} from '../simulator/checkers/bounded-growth.js';
+import { findGrowth, measureCollections, measureDirectories, type Sizes } from './bounded-growth.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from '../simulator/serve/served-world.js';
+import { MASTER_NAME, SentinelWorld } from '../support/sentinel-world.js';
 import { formed, LIMIT_MS, THREE, untilReady } from '../support/served-calls.js';
 import { changeLayout, layoutAt, moveSlots, TWO_SHARDS, untilConverged } from '../support/sharded-group.js';
 import { patch } from './mutations/patch.js';
@@ -26,6 +22,9 @@ const LIMITS: Readonly<Record<string, number>> = {
   'History.current.earlier': 64,
   'History.logged.earlier': 64,
   'SlotMigrations.entries': 1000,
+  'FailoverHistory.#steps': 1024,
+  'FailoverHistory.#steps[]': 256,
+  'GroupLineage.generations': 64,
   'OwnershipRecords.lastMoves': 2048,
 };
 /** These follow the cached scripts, or a window of time. */
@@ -159,6 +158,28 @@ test('a sharded group does not grow with reshardings and clients', () => {
     expect(world.order('a', 'finish-layout')).toBeNull();
   });
   expect(growth).toEqual([]);
+});
+
+test('sentinels do not grow with failovers, and with peers that return under a new id', () => {
+  const world = SentinelWorld.of(3, 3, { downAfterMs: 1000, failoverTimeoutMs: 3000 });
+  const sizesAfter = (rounds: number): Sizes => {
+    for (let count = 0; count < rounds; count++) {
+      const master = world.masterAt('sentinel-1');
+      world.kill(master);
+      world.until(() => world.masterAt('sentinel-1') !== master);
+      world.restart(master);
+      world.kill('sentinel-3');
+      world.member('sentinel-3').replaceMachine();
+      world.restart('sentinel-3');
+      world.advance(20_000);
+    }
+    world.advance(REST_MS);
+    expect(world.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toHaveLength(2);
+    return measureCollections(['sentinel-1', 'sentinel-2'].map((name) => world.member(name).service!));
+  };
+  const few = sizesAfter(3);
+  expect([...few.keys()].filter((place) => place.includes('.#'))).not.toEqual([]);
+  expect(findGrowth(few, sizesAfter(12), 12, LIMITS)).toEqual([]);
 });
 
 test('the checker finds the scripts that pile up if a proxy replays those of EVAL as loaded ones', () => {

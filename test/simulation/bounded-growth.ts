@@ -3,10 +3,11 @@
  * about as large after many rounds as after a few. A history may grow up to the limit that the caller names for it.
  *
  * The collections are found by following the properties of the long-lived objects, so a new one is checked without being registered.
- * Those that only a closure, a `#` field or a WeakMap holds are not seen.
+ * Those that only a closure or a WeakMap holds are not seen.
  */
-import type { VirtualHost } from '../../../src/base/platform/virtual/index.js';
-import { BytesMap, BytesSet } from '../../../src/base/resp/bytes-map.js';
+import type { VirtualHost } from '../../src/base/platform/virtual/index.js';
+import { BytesMap, BytesSet } from '../../src/base/resp/bytes-map.js';
+import { privateEntries } from '../support/private-fields.js';
 
 /** By `Class.property`, summed over all instances; by path for directories. */
 export type Sizes = Map<string, number>;
@@ -30,7 +31,8 @@ export function measureCollections(roots: readonly object[], sizes: Sizes = new 
       for (const item of items.flat()) pending.push([item, `${place}[]`]);
     } else {
       const owner = className === 'Object' ? place : className;
-      for (const [name, item] of Object.entries(value)) pending.push([item, `${owner}.${name}`]);
+      for (const [name, item] of [...Object.entries(value), ...privateEntries(value)])
+        pending.push([item, `${owner}.${name}`]);
     }
   }
   return sizes;
