@@ -57,6 +57,8 @@ export interface MigrationRecord {
   readonly retention?: RetentionStage;
   /** The code of the former copy's function libraries, as JSON. */
   readonly retainedFunctions?: string;
+  /** Set if the source has been without a fence since the cutover, so that it may have writes of its own. */
+  readonly unfenced?: string;
   /** Set when `abort` begins to delete the copy. */
   readonly aborted?: string;
   /** The run ids of the source's masters that a rollback has filled. */

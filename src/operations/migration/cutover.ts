@@ -214,7 +214,11 @@ export class Cutover {
           event: 'warning',
           text: `${name} had no fence. The target lacks any writes that it has accepted since the cutover.`,
         });
-      this.report = await setFence(context, state, inventory, { operation });
+      const wasOpen = !new Census(inventory).masters.every(isFenced);
+      this.report = await setFence(context, state, inventory, {
+        operation,
+        ...(wasOpen ? { unfenced: '1' } : {}),
+      });
     }
     await state.open();
   }

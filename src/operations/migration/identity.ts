@@ -78,6 +78,15 @@ export class SourceIdentity {
     return masters.every(({ info }) => ids.includes(info.get('run_id') ?? ''));
   }
 
+  /** Whether another process has taken the address of a recorded master. */
+  hasRestarted({ address, info }: ServerState): boolean {
+    const identity = identityIn(this.state.first);
+    return (
+      identity?.masters.some((each) => sameAddress(each, address)) === true &&
+      !identity.ids.includes(info.get('run_id') ?? '')
+    );
+  }
+
   /** The fields that make these masters the source. @param isSame false: the servers of the recorded source are forgotten */
   fieldsFor(shards: Shards, isSame: boolean): MigrationRecord {
     const { source } = this;

@@ -1,10 +1,12 @@
 /** `cutover --source-lost`: makes sure that the recorded source is silent, and leaves the target with one complete copy. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { WireConnection } from '../../client/wire/wire-connection.js';
 import type { MigrationRecord } from '../../instance/migration/record.js';
 import type { MigrationContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import type { FenceOptions } from './fencing.js';
 import { recordedAddresses } from './identity.js';
+import type { Side } from './side.js';
 import { parseTopology } from './source/topology.js';
 import { ImportClaim } from './target/import-claim.js';
 import { fallbackRecords } from './target/retention.js';
@@ -23,11 +25,13 @@ export async function prepareWithoutSource(
   const records = phase === 'importing' ? fallbackRecords(state) : state.records;
   const seedsOf = ({ topology }: MigrationRecord): readonly HostAndPort[] =>
     parseTopology(topology)?.seeds ?? [];
-  await expectSilence(context, [...source.access.seeds, ...seedsOf(state.first), ...seedsOf(records[0])], '');
+  const seeds = [...source.access.seeds, ...seedsOf(state.first), ...seedsOf(records[0])];
+  await expectSilence(context, seeds, options, '');
   if (!options.ignoresUnreachable)
     await expectSilence(
       context,
       [state.first, records[0]].flatMap(recordedAddresses),
+      options,
       ' If that server no longer belongs to the source, add --ignore-unreachable.',
     );
   if (phase === 'rolled-back' || phase === 'releasing')
@@ -58,18 +62,31 @@ export async function prepareWithoutSource(
 async function expectSilence(
   { source }: MigrationContext,
   addresses: readonly HostAndPort[],
+  { ignoresUnreachable }: FenceOptions,
   advice: string,
 ): Promise<void> {
-  const answers = await Promise.all(
-    addresses.map((address) =>
-      source.servers.pipeline(address, [['PING']]).then(
-        () => true,
-        (error: unknown) => asMigrationError(error).code !== 'UNAVAILABLE',
-      ),
-    ),
-  );
-  if (answers.includes(true))
+  const states = await Promise.all(addresses.map((address) => probe(source, address)));
+  const [answering, stalled] = (['answers', 'stalled'] as const).map((state) => states.indexOf(state));
+  const need = '--source-lost needs all servers and sentinels of the source stopped.';
+  if (answering !== -1) refuse(`${formatAddress(addresses[answering])} still answers. ${need}${advice}`);
+  if (stalled !== -1 && !ignoresUnreachable)
     refuse(
-      `${formatAddress(addresses[answers.indexOf(true)])} still answers. --source-lost needs all servers and sentinels of the source stopped.${advice}`,
+      `${formatAddress(addresses[stalled])} accepts connections, and may only be stalled. ${need} If it is stopped, add --ignore-unreachable.`,
     );
+}
+
+/** The system accepts connections for a stalled process. A forwarder without a server closes them. */
+async function probe({ servers }: Side, address: HostAndPort): Promise<'answers' | 'stalled' | 'silent'> {
+  try {
+    await servers.pipeline(address, [['PING']]);
+    return 'answers';
+  } catch (thrown) {
+    const { code, message } = asMigrationError(thrown);
+    if (code !== 'UNAVAILABLE') return 'answers';
+    if (!message.includes('No reply to')) return 'silent';
+  }
+  return await WireConnection.open(servers.platform, address, servers.timeoutMs).then(
+    (connection) => (connection.close(), 'stalled'),
+    () => 'silent',
+  );
 }

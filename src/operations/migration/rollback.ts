@@ -91,7 +91,7 @@ export class Rollback {
         counters: await writeCounters(context.target),
         flush: await rehearse(context, inventory, this.usesFence(inventory)),
       }));
-      await this.ask(state, isFenced(inventory.servers[0]));
+      await this.ask(state, hasStayedFenced(state, inventory));
       await this.replaceData(state.first, rehearsal);
     }
     await retrying(context, () => this.release());
@@ -118,16 +118,16 @@ export class Rollback {
             : ''),
       );
     }
-    const match = await new SourceIdentity(source, state).expect(shards, inventory);
+    await new SourceIdentity(source, state).expect(shards, inventory);
     if (hasConsent || (phase !== 'complete' && phase !== 'exporting')) return;
     const keys = await source.keyCount(shards);
     if (state.keyCount < keys * MIN_OVERLAP)
       refuse(
         `The target may have lost data: it has ${counted(state.keyCount, 'key')}, and a rollback would delete the ${keys} of the source. ${REPLACE}`,
       );
-    if (match === 'address' && !hasFence && (await overlap(source, target)) < MIN_OVERLAP)
+    if (!hasStayedFenced(state, inventory) && (await overlap(source, target)) < MIN_OVERLAP)
       refuse(
-        `${source.name} has restarted or is another server, and the target lacks most of its keys. ${REPLACE}`,
+        `${source.name} has been without a fence since the cutover, and the target lacks most of its keys. ${REPLACE}`,
       );
   }
 
@@ -154,7 +154,7 @@ export class Rollback {
     if (!hasFence)
       this.context.onEvent({
         event: 'warning',
-        text: 'The source has no fence, so any writes that it has accepted since the cutover are lost.',
+        text: 'The source has been without a fence, so any writes that it has accepted since the cutover are lost.',
       });
     await this.confirm(
       `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${keyCount} of ${target.name}. Neither accepts writes meanwhile.`,
@@ -281,6 +281,10 @@ export class Rollback {
 
 function isClosed(inventory: Inventory): boolean {
   return new Census(inventory).masters.every(isFenced);
+}
+
+function hasStayedFenced({ first }: TargetState, inventory: Inventory): boolean {
+  return first.unfenced === undefined && isClosed(inventory);
 }
 
 function runsOf({ masters }: Shards): string {

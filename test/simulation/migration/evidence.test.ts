@@ -195,6 +195,35 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     expect(call('s1', 'DBSIZE')).toBe(1500);
   });
 
+  test('is not replaced by an older snapshot with the same keys', async () => {
+    const { deployments, world, call, run } = migration();
+    await run(null, 'follow');
+    for (const line of ['SAVE', 'SET key:1 later']) call('s1', line);
+    await run(null, 'follow');
+    for (const name of ['s1', 's2']) world.kill(name);
+    deployments.start(['s1', 's2'], 1500);
+    expect(await run(1, 'follow')).toMatch(/restarted without an AOF.*--replace-copy/);
+    expect(call('t1', 'GET key:1')).toBe('later');
+  });
+
+  test('is not opened while the source is only stalled', async () => {
+    const { world, run } = migration();
+    await run(null, 'follow');
+    for (const name of ['s1', 's2']) world.pause(name);
+    expect(await run(1, 'cutover', { sourceLost: true })).toContain('may only be stalled');
+  });
+
+  test('does not replace the later keys of a source that was fenced again', async () => {
+    const { invariants, call, run } = migration();
+    await run(null, 'follow');
+    await run(0, 'cutover');
+    invariants.isAborting = true;
+    for (const line of ['CONFIG SET min-replicas-to-write 0', 'FLUSHALL', 'SET later 1']) call('s1', line);
+    await run(0, 'cutover');
+    expect(await run(1, 'rollback')).toMatch(/without a fence.*--replace-source/);
+    expect(call('s1', 'GET later')).toBe('1');
+  });
+
   test('goes to the source again if that has lost it before its fence was removed', async () => {
     const { deployments, operator, call, run, restartEmpty } = migration();
     await run(null, 'follow');

@@ -12,6 +12,7 @@ import { phaseProblem } from '../target/import-claim.js';
 import { fallbackRecords, nameInFallback } from '../target/retention.js';
 import { isCompleteCopy, type TargetState } from '../target/state.js';
 import { MIN_OVERLAP, overlap } from '../verifying/overlap.js';
+import { isInHistory } from './resumption.js';
 
 /** A source shard with a smaller share of the copy's keys has probably lost its data. */
 export const MIN_SHARE_OF_KEYS = 0.9;
@@ -69,6 +70,21 @@ export class CopyGuard {
       refuse(
         `${source.name} has restarted, failed over or is another server, and has only ${Math.floor(100 * share)}% of the copy's keys. ${this.waysOut}`,
       );
+    if (this.isRecoverable) await this.expectNoOlderSnapshot(state, shards);
+  }
+
+  /** A snapshot of any age can have as many keys as the copy. Only its position in the stream shows that it lacks no write. */
+  private async expectNoOlderSnapshot(state: TargetState, { masters }: Shards): Promise<void> {
+    const { source } = this.context;
+    const identity = new SourceIdentity(source, state);
+    for (const [stream, master] of masters.entries()) {
+      if (!identity.hasRestarted(master)) continue;
+      if (state.positionsOf(stream)?.every((position) => isInHistory(master, position)) === true) continue;
+      if ((await source.info(master.address, 'persistence')).get('aof_enabled') === '1') continue;
+      refuse(
+        `${formatAddress(master.address)} has restarted without an AOF, and may lack writes that only the target has. ${this.waysOut}`,
+      );
+    }
   }
 
   /** The source may lose its data after the check, so the keys of each snapshot are counted before the new copy is complete. */
