@@ -14,7 +14,8 @@ import { GATE, GATE_ORACLE, isVirtual, PARTS, ROOT, suiteOf, SUITES, TEST_FILES 
 import { CheckoutError, passedFiles, resultsPathOf, wasEditedSince } from './test-results.mjs';
 
 const VITEST = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
-const VIRTUAL_WORKERS = 2;
+/** One worker for each core. At its low priority a test may wait long for the CPU. */
+const VIRTUAL_FLAGS = ['--maxWorkers=2', '--testTimeout=1200000'];
 /** Any other variable of the project would shorten or change the tests. */
 const INHERITED_VARIABLES = /^VEDETTE_(REQUIRE_PROGRAMS|\w+_BIN)$/;
 
@@ -88,11 +89,7 @@ function stepsFor(files) {
   const real = files.filter((file) => !isVirtual(file));
   return [
     laneOf({ name: 'real' }, real),
-    laneOf(
-      { name: 'virtual', isBackground: true },
-      files.filter(isVirtual),
-      `--maxWorkers=${VIRTUAL_WORKERS}`,
-    ),
+    laneOf({ name: 'virtual', isBackground: true }, files.filter(isVirtual), ...VIRTUAL_FLAGS),
   ];
 }
 

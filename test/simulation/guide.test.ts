@@ -18,7 +18,8 @@ test('the page shows commands, and names the kinds of a batch', () => {
   expect(LINES[0]).toContain(KINDS.join(', '));
 });
 
-test.each(LINES)('%s', async (line) => {
+// Five runs take up to a minute of CPU time. The long limit only protects against a busy machine.
+test.for(LINES)('%s', { timeout: 1_200_000 }, async (line, { signal }) => {
   const flags = /^npm run simulate -- ([^#]*)/
     .exec(line)![1]
     .trim()
@@ -26,7 +27,11 @@ test.each(LINES)('%s', async (line) => {
     .replace(/--minutes \d+/, '--minutes 0.00001');
   const { scripts } = JSON.parse(textOf('package.json')) as { scripts: { simulate: string } };
   const args = [join(ROOT, scripts.simulate.replace('node ', '')), ...flags.split(' ')];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: directory, maxBuffer: 1e9 });
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
+    cwd: directory,
+    maxBuffer: 1e9,
+    signal,
+  });
   if (flags.includes('--seed ')) {
     expect(stdout).toMatch(flags.includes('--mermaid') ? /^sequenceDiagram/ : /^Trace \w+/m);
     expect(/^ +[\d.]+ s {2}\S+ +\| /m.test(stdout)).toBe(flags.includes('--trace'));
