@@ -89,8 +89,11 @@ export class AddressChecks {
   #ifTrusted({ master, trust, isDoubtful }: Peer, then: () => void): void {
     const { servers, settings } = master;
     const nowMs = this.sentinel.nowMs();
-    if (settings.authPass === '' || trust === 'verified' || servers.every(({ suspected }) => suspected))
-      return then();
+    // An application can make every server busy, but it cannot make them stop listening.
+    const areAllGone = servers.every(
+      ({ suspected, link }) => suspected && !link.hasListenedSince(nowMs - SILENCE_MS),
+    );
+    if (settings.authPass === '' || trust === 'verified' || areAllGone) return then();
     if (isDoubtful) return;
     if (servers.every(({ link }) => link.suspicion.isOverdue(nowMs, SILENCE_MS))) then();
     // The sentinel has passed the check of senders before the restart, if the servers permit that check.

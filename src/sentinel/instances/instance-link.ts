@@ -118,6 +118,7 @@ export class InstanceLink {
   #lastMessageMs: number;
   /** When a working command connection was last lost. */
   #brokenMs = -Infinity;
+  #acceptedMs = -Infinity;
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
@@ -160,6 +161,11 @@ export class InstanceLink {
   /** Whether all needed connections are established. */
   get isComplete(): boolean {
     return this.isUp && (!this.#parts.subscribes || this.#subscribed);
+  }
+
+  /** Whether a process has listened at the address since then. That of a busy server does, although it does not answer. */
+  hasListenedSince(timeMs: number): boolean {
+    return this.isUp || Math.max(this.#acceptedMs, this.#brokenMs) >= timeMs;
   }
 
   /** When the present subscription was opened; -Infinity while it is not confirmed. */
@@ -391,7 +397,7 @@ export class InstanceLink {
   #openCommandLink(): void {
     const link = this.#open(this.#command, {
       onConnect: () => {
-        this.#command.sinceMs = this.#parts.clock.monotonicMs();
+        this.#acceptedMs = this.#command.sinceMs = this.#parts.clock.monotonicMs();
         this.refusals.accepted();
         for (const owner of this.owners) owner.linkUp();
         this.#notifyOwners();

@@ -112,6 +112,19 @@ describe.each(Object.entries(RIGHTS))('sentinels that %s', (_title, rights) => {
     expect(group.linesOf('sentinel-3').join()).toContain('names the unknown server');
   });
 
+  test('do not believe a false sentinel while all servers are stalled', () => {
+    const group = new Deployment(rights);
+    const { falseSentinel, falseMaster } = group;
+    const hello = `${falseSentinel.host},${SENTINEL_PORT},${FORGED_ID},7,${MASTER_NAME},${falseMaster.host},${SERVER_PORT},7`;
+    for (const name of ['server-1', 'server-2']) group.pause(name);
+    for (let count = 0; count < 60; count++) {
+      group.advance(500);
+      group.call('sentinel-1', 'PUBLISH', CHANNEL, hello);
+    }
+    expect(group.peersOf('sentinel-1')).toHaveLength(3);
+    expect(falseMaster.received).toEqual([]);
+  });
+
   test.each(['is a replica of it', 'is gone too'])(
     'find a master that came while they were away, if the known server %s',
     (fate) => {
