@@ -15,7 +15,6 @@ const SOFT_SECONDS = 60;
 /** Each buffer's share of a server's memory. The maximum is the default of a server outside a member. */
 const BUFFERS = {
   replicas: { share: 1 / 8, minMib: 16, maxMib: 256 },
-  subscriber: { share: 1 / 16, minMib: 8, maxMib: 32 },
   sessions: { share: 1 / 16, minMib: 8, maxMib: 64 },
   messages: { share: 1 / 32, minMib: 4, maxMib: 16 },
 } as const;
@@ -38,7 +37,6 @@ export function memoryBudget(memberBytes: number, serverCount: number): MemoryBu
     dataBytes: Math.max(MIN_DATA_BYTES, MIB * Math.floor((DATA_SHARE * freeBytes) / MIB)),
     bufferBytes: {
       replicas: bytesOf('replicas'),
-      subscriber: bytesOf('subscriber'),
       sessions: bytesOf('sessions'),
       messages: bytesOf('messages'),
     },
@@ -50,13 +48,13 @@ export function memoryBudget(memberBytes: number, serverCount: number): MemoryBu
  * @param hasOutputLimits `--config` has that directive. The members compare all its classes, so none may depend on the machine.
  */
 export function bufferLines(
-  { replicas, subscriber, sessions, messages }: MemoryBudget['bufferBytes'],
+  { replicas, sessions, messages }: MemoryBudget['bufferBytes'],
   hasOutputLimits: boolean,
 ): string[] {
-  const outputLine = (kind: string, bytes: number): string =>
-    `client-output-buffer-limit ${kind} ${bytes} ${bytes * SOFT_SHARE} ${SOFT_SECONDS}`;
+  // Subscribers keep their limit, because a lower one would close those that get one large message.
+  const outputLine = `client-output-buffer-limit replica ${replicas} ${replicas * SOFT_SHARE} ${SOFT_SECONDS}`;
   return [
-    ...(hasOutputLimits ? [] : [outputLine('replica', replicas), outputLine('pubsub', subscriber)]),
+    ...(hasOutputLimits ? [] : [outputLine]),
     `session-max-memory ${sessions}`,
     `message-backlog-size ${messages}`,
   ];

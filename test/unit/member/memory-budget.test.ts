@@ -26,11 +26,11 @@ function limitMemory(world: ServedWorld, host: string, residentMegabytes: number
 }
 
 test.each([
-  [256, 1, 32, [16, 8, 8, 4]],
-  [512, 1, 160, [36, 18, 18, 9]],
-  [1024, 1, 442, [100, 32, 50, 16]],
-  [1024, 3, 365, [27, 13, 13, 6]],
-  [8192, 1, 4384, [256, 32, 64, 16]],
+  [256, 1, 32, [16, 8, 4]],
+  [512, 1, 160, [36, 18, 9]],
+  [1024, 1, 442, [100, 50, 16]],
+  [1024, 3, 365, [27, 13, 6]],
+  [8192, 1, 4384, [256, 64, 16]],
 ])('%i MB for %i servers give the data %i MB, and the buffers %j', (megabytes, servers, data, buffers) => {
   const { dataBytes, bufferBytes } = memoryBudget(megabytes * MB, servers);
   expect([dataBytes / MB, Object.values(bufferBytes).map((bytes) => bytes / MB)]).toEqual([data, buffers]);
@@ -50,7 +50,7 @@ test('the derived limits are in force, and a line of --config overrides one', ()
     values['session-max-memory'],
     values['message-backlog-size'],
   ];
-  expect(limits.map((bytes) => bytes / MB)).toEqual([36, 18, 64, 9]);
+  expect(limits.map((bytes) => bytes / MB)).toEqual([36, 32, 64, 9]);
 });
 
 test('under pressure a hung replica is dropped instead of writes, and catches up from the disk', () => {
