@@ -97,6 +97,7 @@ async function copyKeys(
   } finally {
     for (const link of links) link.close();
   }
+  for (const text of await reader.evictionWarnings()) onEvent({ event: 'warning', text });
   for (const [stream, count] of counts.entries()) guard.expectKeys(shards, stream, count);
   if (!(await Census.take(context)).isSameAs(census)) unavailable('the source has changed during the copy');
   await state.inOrder((shard) => state.update(shard, { scanEnded: '1' }, claim.conditions));

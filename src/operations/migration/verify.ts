@@ -98,6 +98,7 @@ class Verifier {
     this.isFollowed = first.phase === 'importing' && first.scanned === undefined;
     await this.awaitTarget();
     await compare(this);
+    for (const text of await this.source.evictionWarnings()) this.context.onEvent({ event: 'warning', text });
     if ((await TargetState.read(this.context.target)).first.copy !== first.copy)
       unavailable('a new full copy has begun');
     return this.result;

@@ -24,6 +24,17 @@ for n = 1, 2200 do
   redis.call('ZADD', 'zset', n / 7, value) redis.call('XADD', 'stream', n .. '-1', 'f', value)
   redis.call('APPEND', 'string', value) redis.call('SET', 'key' .. n, n)
 end`;
+/** Small elements, and then 5 MB in a few large ones. @param add the command that adds `value` as element `n` */
+const skewed = (add: string): string => `local function add(n, value) redis.call(${add}) end
+for n = 1, 12000 do add(n, n) end
+for n = 12001, 12100 do add(n, n .. string.rep('x', 50000)) end`;
+const SKEWED = [
+  "'RPUSH', 'list', value",
+  "'HSET', 'hash', n, value",
+  "'SADD', 'set', value",
+  "'ZADD', 'zset', n, value",
+  "'XADD', 'stream', n .. '-1', 'f', value",
+].map(skewed);
 const LIMITS = ['proto-max-bulk-len 1mb', 'client-query-buffer-limit 1mb'];
 
 export function testStockSource(oracle: Oracle): void {
@@ -65,6 +76,11 @@ export function testStockSource(oracle: Oracle): void {
     expect(differences(await dataOf([copy]), await dataOf([source]))).toEqual([]);
   }
 
+  async function leaveLittleRoom(source: Member): Promise<void> {
+    const usedBytes = Number(await source.info('used_memory', 'memory'));
+    await send(source, `CONFIG SET maxmemory ${usedBytes + 1_200_000}`);
+  }
+
   describe(`vedette migrate from ${oracle}`, { timeout: 180_000 }, () => {
     test('copies and verifies large values of every type in pieces, and a nearly full source evicts nothing', async () => {
       const { source, run } = await sourceWith('maxmemory-policy allkeys-lru');
@@ -72,11 +88,7 @@ export function testStockSource(oracle: Oracle): void {
       await sendAll(source, 'XGROUP CREATE stream g 0', 'XREADGROUP GROUP g c COUNT 300 STREAMS stream >');
       await sendAll(source, 'ZADD zset inf top', 'PEXPIRE list 9000000');
       if (oracle !== 'redis') await send(source, 'HEXPIRE hash 9000 FIELDS 1 7');
-      const leaveLittleRoom = async (): Promise<void> => {
-        const usedBytes = Number(await source.info('used_memory', 'memory'));
-        await send(source, `CONFIG SET maxmemory ${usedBytes + 1_200_000}`);
-      };
-      await leaveLittleRoom();
+      await leaveLittleRoom(source);
       expect(await run(0, 'copy --writers-stopped')).toContain('Compared 2206 keys: no differences');
       expect(await source.info('evicted_keys', 'stats')).toBe('0');
       await send(source, 'CONFIG SET maxmemory 0');
@@ -90,9 +102,47 @@ export function testStockSource(oracle: Oracle): void {
         'SETRANGE string 99 !',
       );
       await sendAll(source, 'XACK stream g 5-1', 'ACL SETUSER default -memory');
-      await leaveLittleRoom();
+      await leaveLittleRoom(source);
       expect(await run(2, 'verify')).toContain('6 differences');
       expect(await source.info('evicted_keys', 'stats')).toBe('0');
+    });
+
+    test('reads skewed collections of every type from a nearly full source in pieces that fit', async () => {
+      const { source, run } = await sourceWith('maxmemory-policy allkeys-lru');
+      // The SELECT 0 that follows each read makes the server evict while the reply is unsent, as a concurrent client would.
+      for (const script of SKEWED) await source.call('EVAL', `redis.call('SELECT', 1) ${script}`, '0');
+      await leaveLittleRoom(source);
+      expect(await run(0, 'copy --writers-stopped')).toContain('Compared 5 keys: no differences');
+      expect(await source.info('evicted_keys', 'stats')).toBe('0');
+      await send(source, 'CONFIG SET maxmemory 0');
+      await expectSame(source);
+    });
+
+    test('stops at an element that does not fit, or that it cannot measure, until the source has room', async () => {
+      const { source, run } = await sourceWith('maxmemory-policy allkeys-lru', 'rdbcompression no');
+      await source.call('EVAL', "redis.call('HSET', 'hash', 'large', string.rep('x', 2000000))", '0');
+      await source.call('EVAL', "for n = 1, 200 do redis.call('HSET', 'hash', n, n) end", '0');
+      await leaveLittleRoom(source);
+      for (const [rules, reason] of [
+        ['+@all', 'cannot be split'],
+        ['-memory', 'cannot be split'],
+        ['-eval_ro', 'refuses EVAL_RO'],
+        ['+memory', 'refuses EVAL_RO'],
+      ]) {
+        await send(source, `ACL SETUSER default ${rules}`);
+        expect(await run(1, 'verify')).toMatch(new RegExp(`key "hash" .*${reason}.* Raise maxmemory`));
+      }
+      expect(await source.info('evicted_keys', 'stats')).toBe('0');
+      await send(source, 'CONFIG SET maxmemory 100mb');
+      expect(await run(0, 'copy --writers-stopped')).toContain('Compared 1 key: no differences');
+    });
+
+    test('stops if the source begins to evict during a verification', async () => {
+      const { source, run } = await sourceWith('maxmemory-policy allkeys-lru');
+      // Nothing measures names, and the requests that repeat this one exceed the free memory.
+      await source.call('EVAL', "redis.call('SET', string.rep('k', 3000000), 1)", '0');
+      await leaveLittleRoom(source);
+      expect(await run(1, 'verify')).toMatch(/has evicted 1 key while it was read.* Raise maxmemory/);
     });
 
     test('copies values above the limits for requests, also to a replica and the AOF, and back', async () => {

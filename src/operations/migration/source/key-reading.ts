@@ -4,6 +4,7 @@ import { sameAddress, type HostAndPort } from '../../../client/address.js';
 import { keyCountsIn } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Shards, Side } from '../side.js';
+import { describeEvictions } from './eviction-watch.js';
 import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-reader.js';
 
 const MAX_PAGE_KEYS = 1000;
@@ -73,6 +74,14 @@ export class KeyReader {
       Math.min(2 * this.pageKeys, MAX_PAGE_KEYS, Math.floor((MAX_REPLY_BYTES * keys.length) / bytes)),
     );
     return dumps;
+  }
+
+  /** Describes the evictions since the reading began. Rejects if a master was not evicting before. */
+  async evictionWarnings(): Promise<string[]> {
+    const counts = await Promise.all(this.readers.map((reader) => reader.watchEvictions()));
+    return counts.flatMap((count, shard) =>
+      count > 0 ? describeEvictions(this.links[shard].name, count) : [],
+    );
   }
 
   /** Sends a command for each key to its shard. Resolves to the texts of the replies. */

@@ -26,7 +26,12 @@ export interface LargeValue {
   readonly budgetBytes: number;
   /** The average. */
   readonly elementBytes: number;
+  /** For a reply whose size the request bounds. */
   ask(words: Words): Promise<WireReply>;
+  /** Resolves to the size of the reply instead, if that exceeds the budget of a server that might evict for it. */
+  askIfFits(words: Words): Promise<WireReply | number>;
+  /** For a request that cannot be split. Rejects if the server might evict for the reply. */
+  askWhole(words: Words): Promise<WireReply>;
   refusal(text: string, command: string): Error;
 }
 
@@ -54,7 +59,8 @@ class PieceReader {
     const { budgetBytes } = this.value;
     let text = '';
     for (let isLast = false; !isLast;) {
-      const piece = textOf(await this.call('GETRANGE', this.key, text.length, text.length + budgetBytes - 1));
+      const words = ['GETRANGE', this.key, String(text.length), String(text.length + budgetBytes - 1)];
+      const piece = textOf(this.checked(await this.value.ask(words), 'GETRANGE'));
       text += piece;
       isLast = piece.length < budgetBytes;
     }
@@ -63,7 +69,9 @@ class PieceReader {
 
   async list(): Promise<void> {
     for (let start = 0; ;) {
-      const elements = textsOf(await this.call('LRANGE', this.key, start, start + this.count - 1));
+      const elements = textsOf(
+        await this.piece((count) => ['LRANGE', this.key, String(start), String(start + count - 1)]),
+      );
       if (elements.length === 0) return;
       this.add('RPUSH', elements, 1);
       start += elements.length;
@@ -153,20 +161,21 @@ class PieceReader {
     wordsFrom: (start: string) => Words,
   ): AsyncIterable<(readonly WireReply[])[]> {
     for (let [start, isLast] = ['-', false]; !isLast;) {
-      const { count } = this;
-      const entries = itemsOf(
-        this.checked(await this.value.ask([command, ...wordsFrom(start), String(count)]), command),
-      ).map(itemsOf);
+      const entries = itemsOf(await this.piece((count) => [command, ...wordsFrom(start), String(count)])).map(
+        itemsOf,
+      );
+      isLast = entries.length < this.count;
       if (entries.length > 0) yield entries;
       start = `(${textOf(entries.at(-1)?.[0])}`;
-      isLast = entries.length < count;
     }
   }
 
   private async *scan(command: string): AsyncIterable<string[]> {
     let cursor = '0';
     do {
-      const [next, found] = itemsOf(await this.call(command, this.key, cursor, 'COUNT', this.count));
+      const [next, found] = itemsOf(
+        await this.piece((count) => [command, this.key, cursor, 'COUNT', String(count)]),
+      );
       if (itemsOf(found).length > 0) yield textsOf(found);
       cursor = textOf(next) || '0';
     } while (cursor !== '0');
@@ -188,11 +197,19 @@ class PieceReader {
     return Math.max(1, Math.min(MAX_PIECE_ELEMENTS, Math.floor(this.value.budgetBytes / 2 / elementBytes)));
   }
 
-  private async call(
-    command: string,
-    ...words: readonly (string | number)[]
-  ): Promise<WireReply | undefined> {
-    return this.checked(await this.value.ask([command, ...words.map(String)]), command);
+  /** Lowers the count until the reply fits. */
+  private async piece(wordsFor: (count: number) => Words): Promise<WireReply | undefined> {
+    while (this.count > 1) {
+      const words = wordsFor(this.count);
+      const reply = await this.value.askIfFits(words);
+      if (typeof reply !== 'number') return this.checked(reply, words[0]);
+      this.count = Math.min(Math.ceil(this.count / 2), this.fitting(reply / this.count));
+    }
+    return await this.call(...wordsFor(1));
+  }
+
+  private async call(...words: Words): Promise<WireReply | undefined> {
+    return this.checked(await this.value.askWhole(words), words[0]);
   }
 
   private checked(reply: WireReply, command: string): WireReply | undefined {

@@ -1,6 +1,7 @@
 /**
  * Reads values from one server without hurting it. Unsent replies count against its `maxmemory`, so those in flight are bounded by
- * its free memory, and a value above that bound is read in pieces.
+ * its free memory, and a value above that bound is read in pieces. Estimates choose the sizes, but a server that might evict is only
+ * asked for a value or a piece that is known to fit.
  */
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
@@ -9,6 +10,8 @@ import type { Words } from '../../backup/taking/servers.js';
 import { formatBytes } from '../../monitoring/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import { refuse } from '../errors.js';
+import { boundedCommand, isScriptDenied, withheldBytes } from './bounded-reply.js';
+import { EvictionWatch } from './eviction-watch.js';
 import { isPieceType, LENGTH_COMMANDS, readPieces } from './value-pieces.js';
 
 export const MAX_REPLY_BYTES = 4 * 1024 * 1024;
@@ -20,7 +23,9 @@ const SHARE_OF_FREE_MEMORY = 0.25;
 const SMALL_ELEMENT_BYTES = 64 * 1024;
 /** Only DUMP has all details of a stream, so a stream is read in pieces only if it has to be. */
 const MAX_STREAM_DUMP_BYTES = 256 * 1024 * 1024;
-const SIZE_SAMPLES = '10000';
+const SIZE_SAMPLES = 10_000;
+/** MEMORY USAGE counts the compressed size of a list, and LZF shrinks nothing by more than this. */
+const MAX_COMPRESSION_RATIO = 100;
 /** For a server that refuses MEMORY USAGE. */
 const ASSUMED_ELEMENT_BYTES = 1024;
 
@@ -47,11 +52,17 @@ export function restoreCommands(key: string, dump: DumpedKey): Words[] {
 
 export class ValueReader {
   private freeBytes = Infinity;
+  private usedBytes = 0;
   private evicts = false;
+  private compressesLists = false;
   /** The server disconnects a client with more unsent replies. */
   private clientLimitBytes = Infinity;
 
-  constructor(readonly link: TargetLink) {}
+  private readonly evictions: EvictionWatch;
+
+  constructor(readonly link: TargetLink) {
+    this.evictions = new EvictionWatch(link.name);
+  }
 
   /** The bound for the replies in flight. */
   get budgetBytes(): number {
@@ -60,6 +71,18 @@ export class ValueReader {
 
   private get roomBytes(): number {
     return Math.floor(Math.min(this.freeBytes, this.clientLimitBytes) * SHARE_OF_FREE_MEMORY);
+  }
+
+  /** The bound for a reply that cannot be split, on a server that evicts. */
+  private get wholeBytes(): number {
+    return Math.max(SMALL_ELEMENT_BYTES, Math.floor(this.freeBytes * SHARE_OF_FREE_MEMORY));
+  }
+
+  /** Whether some value may be too large for a server that evicts. */
+  private get isAtRisk(): boolean {
+    return (
+      this.evicts && this.usedBytes * (this.compressesLists ? MAX_COMPRESSION_RATIO : 1) > this.wholeBytes
+    );
   }
 
   async open(): Promise<void> {
@@ -72,13 +95,25 @@ export class ValueReader {
       for (const digits of /^(?:normal (\d+) (\d+) .*|(\d+))$/.exec(value)?.slice(1) ?? [])
         this.clientLimitBytes = Math.min(this.clientLimitBytes, Number(digits) || Infinity);
     await this.measure();
+    if (!this.evicts) return;
+    const [, depth] = itemsOf(await this.link.ask(['CONFIG', 'GET', 'list-compress-depth'])).map(textOf);
+    this.compressesLists = Number(depth) > 0;
+    await this.watchEvictions();
   }
 
-  async measure(): Promise<void> {
-    const info = await this.link.info('memory', 'migration');
+  /** Resolves to the number of keys that the server has evicted since {@link open}. Rejects if it was not evicting before. */
+  async watchEvictions(): Promise<number> {
+    if (this.evicts) await this.measure();
+    return this.evictions.evictedKeys;
+  }
+
+  private async measure(): Promise<void> {
+    const info = await this.link.info('memory', 'migration', ...(this.evicts ? ['stats'] : []));
     const limitBytes = info.has('migration_phase') ? 0 : Number(info.get('maxmemory'));
-    this.freeBytes = limitBytes > 0 ? Math.max(0, limitBytes - countedBytes(info)) : Infinity;
-    this.evicts = info.get('maxmemory_policy') !== 'noeviction';
+    this.usedBytes = countedBytes(info);
+    this.freeBytes = limitBytes > 0 ? Math.max(0, limitBytes - this.usedBytes) : Infinity;
+    this.evicts = limitBytes > 0 && info.get('maxmemory_policy') !== 'noeviction';
+    if (info.has('evicted_keys')) this.evictions.observe(Number(info.get('evicted_keys')), this.freeBytes);
   }
 
   /** Null for a key that does not exist. */
@@ -125,15 +160,31 @@ export class ValueReader {
     });
   }
 
+  /** On a server at risk, a size within the budget is measured, because its value is read whole. Others are estimates. */
   private async sizesOf(database: number, keys: readonly string[]): Promise<number[]> {
     const usages = await this.ask(
       database,
-      keys.map((key) => ['MEMORY', 'USAGE', key, 'SAMPLES', SIZE_SAMPLES]),
+      keys.map((key) => usageCommand(key, SIZE_SAMPLES)),
     );
-    if (usages.every(({ type }) => type !== 'error')) return usages.map((reply) => Number(textOf(reply)));
-    return (await this.shapesOf(database, keys)).map(
-      ({ type, length }) => length * (type === 'string' ? 1 : ASSUMED_ELEMENT_BYTES),
+    const hasUsages = usages.every(({ type }) => type !== 'error');
+    const shapes = hasUsages ? [] : await this.shapesOf(database, keys);
+    const sizes = hasUsages
+      ? usages.map((reply) => Number(textOf(reply)))
+      : shapes.map(({ type, length }) => length * (type === 'string' ? 1 : ASSUMED_ELEMENT_BYTES));
+    if (!this.isAtRisk) return sizes;
+    // A value with fewer bytes than samples has been sampled completely.
+    const isExact = (index: number): boolean =>
+      hasUsages ? sizes[index] < SIZE_SAMPLES : ['string', 'none'].includes(shapes[index].type);
+    const unsure = [...keys.keys()].filter((index) => sizes[index] <= this.budgetBytes && !isExact(index));
+    const commands = unsure.map((index) =>
+      hasUsages ? usageCommand(keys[index], 0) : boundedCommand(keys[index], ['DUMP', keys[index]], 0),
     );
+    for (const [at, reply] of (await this.ask(database, commands)).entries()) {
+      if (isScriptDenied(reply)) this.refuseUnmeasured(keys[unsure[at]]);
+      if (reply.type === 'error') throw this.link.refusal(reply.text, commands[at][0]);
+      sizes[unsure[at]] = Number(textOf(reply));
+    }
+    return sizes;
   }
 
   private async shapesOf(
@@ -153,26 +204,89 @@ export class ValueReader {
     return types.map((type, index) => ({ type, length: Number(textOf(lengths[index])) || 0 }));
   }
 
-  private async readLarge(database: number, key: string, sizeBytes: number): Promise<DumpedKey | null> {
+  private async readLarge(database: number, key: string, estimatedBytes: number): Promise<DumpedKey | null> {
     const [{ type, length }] = await this.shapesOf(database, [key]);
+    if (!isPieceType(type)) {
+      if (type !== 'none' && this.evicts && estimatedBytes > this.wholeBytes)
+        this.refuseTooLarge(key, estimatedBytes);
+      return (await this.dump(database, [key]))[0];
+    }
+    const maxBytes =
+      this.isAtRisk && type !== 'string' ? await this.maxBytesOf(database, key, type, estimatedBytes) : 0;
     if (
-      !isPieceType(type) ||
-      (type === 'stream' && sizeBytes <= Math.min(this.roomBytes, MAX_STREAM_DUMP_BYTES))
+      type === 'stream' &&
+      Math.max(estimatedBytes, maxBytes) <= Math.min(this.roomBytes, MAX_STREAM_DUMP_BYTES)
     )
       return (await this.dump(database, [key]))[0];
-    const elementBytes = sizeBytes / Math.max(1, length);
-    if (type !== 'string' && this.evicts && elementBytes > Math.max(this.freeBytes, SMALL_ELEMENT_BYTES))
-      refuse(
-        `Reading the key ${quoteBytes(key)} would make ${this.link.name} evict keys: its elements have about ${formatBytes(elementBytes)}, and ${formatBytes(this.freeBytes)} are free. Raise maxmemory there, and try again.`,
-      );
+    // A stream stores the field names that its entries share only once, so its size does not bound a piece.
+    const fits = type === 'stream' ? !this.isAtRisk : maxBytes <= this.wholeBytes;
+    const ask = async (words: Words): Promise<WireReply> => (await this.ask(database, [words]))[0];
     const commands = await readPieces(type, {
       key,
       budgetBytes: this.budgetBytes,
-      elementBytes,
-      ask: async (words) => (await this.ask(database, [words]))[0],
+      elementBytes: estimatedBytes / Math.max(1, length),
+      ask,
+      askIfFits: fits ? ask : (words) => this.askWithin(database, key, words, this.budgetBytes),
+      askWhole: fits ? ask : (words) => this.askWhole(database, key, words),
       refusal: (text, name) => this.link.refusal(text, name),
     });
     const [expiresAt] = (await this.call(database, [['PEXPIRETIME', key]])).map(textOf);
     return expiresAt === '-2' ? null : { type, commands, expiresAt };
   }
+
+  /** No piece of the collection is larger. Infinity if that is unknown, or not worth a pass over all elements. */
+  private async maxBytesOf(
+    database: number,
+    key: string,
+    type: string,
+    estimatedBytes: number,
+  ): Promise<number> {
+    if (estimatedBytes > this.wholeBytes) return Infinity;
+    const [usage] = await this.ask(database, [usageCommand(key, 0)]);
+    if (usage.type === 'error') return Infinity;
+    return Number(textOf(usage)) * (type === 'list' && this.compressesLists ? MAX_COMPRESSION_RATIO : 1);
+  }
+
+  /** Resolves to the size of the reply instead, if that exceeds the limit. */
+  private async askWithin(
+    database: number,
+    key: string,
+    words: Words,
+    limitBytes: number,
+  ): Promise<WireReply | number> {
+    const [reply] = await this.ask(database, [boundedCommand(key, words, limitBytes)]);
+    if (isScriptDenied(reply)) this.refuseUnmeasured(key);
+    // A large value takes long, and the server's clients use memory meanwhile.
+    await this.measure();
+    return withheldBytes(reply) ?? reply;
+  }
+
+  private async askWhole(database: number, key: string, words: Words): Promise<WireReply> {
+    const reply = await this.askWithin(
+      database,
+      key,
+      words,
+      Math.min(this.wholeBytes, Number.MAX_SAFE_INTEGER),
+    );
+    return typeof reply === 'number' ? this.refuseTooLarge(key, reply) : reply;
+  }
+
+  private refuseTooLarge(key: string, bytes: number): never {
+    refuse(
+      `Reading the key ${quoteBytes(key)} could make ${this.link.name} evict keys: a part of ${formatBytes(bytes)} cannot be split. ` +
+        `That needs ${formatBytes(bytes / SHARE_OF_FREE_MEMORY)} of free memory, and ${formatBytes(this.freeBytes)} are free. Raise maxmemory there, and try again.`,
+    );
+  }
+
+  private refuseUnmeasured(key: string): never {
+    refuse(
+      `Reading the key ${quoteBytes(key)} could make ${this.link.name} evict keys: ${formatBytes(this.freeBytes)} are free, ` +
+        'and it refuses EVAL_RO, which measures the replies. Raise maxmemory there or allow EVAL_RO, and try again.',
+    );
+  }
+}
+
+/** @param samples 0 for all elements */
+function usageCommand(key: string, samples: number): Words {
+  return ['MEMORY', 'USAGE', key, 'SAMPLES', String(samples)];
 }

@@ -1,0 +1,35 @@
+/** Lets the server withhold a reply that is too large. A server does not evict while a script runs. */
+import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { textOf } from '../../backup/restoring/target-link.js';
+import type { Words } from '../../backup/taking/servers.js';
+
+/**
+ * An item counts 48 bytes more, for its framing and its form in Lua. Since Redis 7.4 the memory of Lua counts against `maxmemory`,
+ * so the script collects its garbage. Only a returned reply stays there until the next call.
+ */
+const SCRIPT = `local function bytesOf(item)
+  if type(item) == 'string' then return 48 + #item end
+  local bytes = 48
+  if type(item) == 'table' then for _, each in ipairs(item) do bytes = bytes + bytesOf(each) end end
+  return bytes
+end
+local reply = redis.pcall(unpack(ARGV, 2))
+if type(reply) == 'table' and reply.err then return reply end
+local bytes = bytesOf(reply)
+if bytes > tonumber(ARGV[1]) then reply = bytes end
+collectgarbage()
+return reply`;
+
+/** @param words a command that reads only `key`, and whose reply is no integer */
+export function boundedCommand(key: string, words: Words, limitBytes: number): Words {
+  return ['EVAL_RO', SCRIPT, '1', key, String(limitBytes), ...words];
+}
+
+/** The size of the reply that the server has withheld. Null if this is the reply itself. */
+export function withheldBytes(reply: WireReply): number | null {
+  return 'digits' in reply ? Number(textOf(reply)) : null;
+}
+
+export function isScriptDenied(reply: WireReply): boolean {
+  return reply.type === 'error' && /^(NOPERM|ERR unknown command)/.test(reply.text);
+}
