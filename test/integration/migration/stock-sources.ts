@@ -24,10 +24,10 @@ for n = 1, 2200 do
   redis.call('ZADD', 'zset', n / 7, value) redis.call('XADD', 'stream', n .. '-1', 'f', value)
   redis.call('APPEND', 'string', value) redis.call('SET', 'key' .. n, n)
 end`;
-/** Small elements, and then 5 MB in a few large ones. @param add the command that adds `value` as element `n` */
+/** Small elements, and then 5 MB in large ones. @param add the command that adds `value` as element `n` */
 const skewed = (add: string): string => `local function add(n, value) redis.call(${add}) end
 for n = 1, 12000 do add(n, n) end
-for n = 12001, 12100 do add(n, n .. string.rep('x', 50000)) end`;
+for n = 12001, 12500 do add(n, n .. string.rep('x', 10000)) end`;
 const SKEWED = [
   "'RPUSH', 'list', value",
   "'HSET', 'hash', n, value",

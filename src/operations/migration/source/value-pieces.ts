@@ -117,7 +117,7 @@ class PieceReader {
         entries.length,
       );
     }
-    const info = fieldsOf(await this.call('XINFO', 'STREAM', key));
+    const info = fieldsOf(await this.call(['XINFO', 'STREAM', key]));
     const lastId = info('last-generated-id');
     if (commands.length === 0)
       commands.push(['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y']);
@@ -125,7 +125,7 @@ class PieceReader {
       ...['XSETID', key, lastId],
       ...['ENTRIESADDED', info('entries-added'), 'MAXDELETEDID', info('max-deleted-entry-id')],
     ]);
-    for (const group of itemsOf(await this.call('XINFO', 'GROUPS', key)).map(fieldsOf)) {
+    for (const group of itemsOf(await this.call(['XINFO', 'GROUPS', key])).map(fieldsOf)) {
       const name = group('name');
       commands.push([
         'XGROUP',
@@ -142,7 +142,7 @@ class PieceReader {
 
   private async consumersOf(group: string): Promise<void> {
     const { key, commands } = this;
-    for (const consumer of itemsOf(await this.call('XINFO', 'CONSUMERS', key, group)).map(fieldsOf))
+    for (const consumer of itemsOf(await this.call(['XINFO', 'CONSUMERS', key, group])).map(fieldsOf))
       commands.push(['XGROUP', 'CREATECONSUMER', key, group, consumer('name')]);
     for await (const entries of this.range('XPENDING', (start) => [key, group, start, '+'])) {
       for (const [id, consumer, idleMs, deliveries] of entries.map((entry) => entry.map(textOf))) {
@@ -205,10 +205,10 @@ class PieceReader {
       if (typeof reply !== 'number') return this.checked(reply, words[0]);
       this.count = Math.min(Math.ceil(this.count / 2), this.fitting(reply / this.count));
     }
-    return await this.call(...wordsFor(1));
+    return await this.call(wordsFor(1));
   }
 
-  private async call(...words: Words): Promise<WireReply | undefined> {
+  private async call(words: Words): Promise<WireReply | undefined> {
     return this.checked(await this.value.askWhole(words), words[0]);
   }
 
