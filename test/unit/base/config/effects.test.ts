@@ -16,12 +16,16 @@ const ONLY_TOLD = ['enable-module-command'];
 const SOURCE = fileURLToPath(new URL('../../../../src', import.meta.url));
 
 function sourceOutsideConfig(): string {
-  return readdirSync(SOURCE, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
-    .map((entry) => join(entry.parentPath, entry.name))
-    .filter((path) => !/^base[/\\]config[/\\](?!conflicts)/.test(relative(SOURCE, path)))
-    .map((path) => readFileSync(path, 'utf8'))
-    .join('\n');
+  return (
+    readdirSync(SOURCE, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
+      .map((entry) => join(entry.parentPath, entry.name))
+      .filter((path) => !/^base[/\\]config[/\\](?!conflicts)/.test(relative(SOURCE, path)))
+      // A migration reads the directives of its source.
+      .filter((path) => !/^operations[/\\]migration/.test(relative(SOURCE, path)))
+      .map((path) => readFileSync(path, 'utf8'))
+      .join('\n')
+  );
 }
 
 const source = sourceOutsideConfig();
