@@ -34,7 +34,7 @@ export class CutOff {
     // The others may need the whole timeout to notice that they have lost the master too.
     const isApart = this.conditions.hasHeld(
       'apart',
-      !works && groupView.isApartFromMaster,
+      !works && groupView.own.servers.some((server) => groupView.isApartFromMaster(server)),
       this.downAfterMs + ELECTION_MS,
     );
     if ((isInMinority || isApart) === proxy.isRefusing) return;

@@ -11,11 +11,11 @@ import { membersIn } from './access/secret-controller.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
 import { firstKeyring, stampOf } from './model/keyring.js';
-import { addressOf, type MemberName } from './model/member-list.js';
+import type { ShardId } from './model/layout.js';
+import { addressOf, serverName, type MemberName } from './model/member-list.js';
 import type { Report } from './model/report.js';
 import { routingOf } from './model/routing.js';
 import type { Schedule } from './model/schedule.js';
-import { memberOfServer } from './model/server-reports.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
 import type { Users } from './model/users.js';
@@ -147,8 +147,7 @@ export class Exchange {
     return { ...answer, report, secret: keyring?.origin === folder.keyring.origin ? null : secret };
   }
 
-  askLeads(server: MemberName, callback: (leads: boolean) => void): void {
-    const name = memberOfServer(this.context.folder.state.group, server);
+  askLeads(name: MemberName, shard: ShardId | undefined, callback: (leads: boolean) => void): void {
     const { platform, network } = this.context.machine;
     const connection = new ClientConnection(
       { timers: platform.timers, network },
@@ -156,7 +155,7 @@ export class Exchange {
     );
     askMember(
       connection,
-      { ...this.request(), sender: null, order: 'prove-lead', subject: server },
+      { ...this.request(), sender: null, order: 'prove-lead', subject: serverName(name, shard?.number) },
       PEER_TIMEOUT_MS,
       (answer) => {
         connection.close();

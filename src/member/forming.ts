@@ -11,7 +11,7 @@ import { ServeError } from './model/errors.js';
 import { shardedLayoutOf } from './model/layout.js';
 import { isSharded } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
-import type { Report } from './model/report.js';
+import { hasData, type Report } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
@@ -95,7 +95,7 @@ export class Forming {
         this.moveIn ??= this.owner.createMoveIn(source);
         return [this.moveIn.reconcile()];
       case 'found': {
-        const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
+        const isAloneAndEmpty = list.names.length === 1 && !hasData(formation.reports[0]);
         const objections = isAloneAndEmpty ? visitors.objections() : null;
         if (objections !== null) return objections;
         const layout =

@@ -32,7 +32,7 @@ import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
 import { Departure } from './controllers/departure.js';
 import { ServeError } from './model/errors.js';
-import { addressOf, isSharded } from './model/member-list.js';
+import { addressOf, isSharded, serverName } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
 import { noteOf, type Group, type Report, type Trouble } from './model/report.js';
@@ -42,7 +42,6 @@ import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
-import { ServerViews } from './decisions/server-views.js';
 import { namesToAsk } from './decisions/watched-members.js';
 import { ownReport, type MemberParts } from './own-report.js';
 import { PeerPort } from './peers/peer-port.js';
@@ -149,7 +148,7 @@ export class Member {
       peers: this.peers,
       schedule,
       flagLines: flagLinesOf(settings),
-      askLeads: (name, callback) => this.exchange.askLeads(name, callback),
+      askLeads: (name, shard, callback) => this.exchange.askLeads(name, shard, callback),
       onChange: owner.onChange,
     });
     const { runId, folder, users, passwords, ledger, administrator, peers } = this;
@@ -213,6 +212,7 @@ export class Member {
       notes,
       exchange,
       servers,
+      repair: this.repair,
     };
     if (folder.stateProblem === null) checkFolder(folder, settings);
   }
@@ -378,11 +378,14 @@ export class Member {
   }
 
   private work(): void {
-    for (const { server, name } of this.servers.supervisors)
-      this.exchange.slowLog.takeOwn(server?.view?.slowLog ?? null, name);
+    for (const { server, shard } of this.servers.supervisors)
+      this.exchange.slowLog.takeOwn(
+        server?.view?.slowLog ?? null,
+        serverName(this.settings.self, shard?.number),
+      );
     this.administer();
     if (this.phase === 'stopping') return;
-    this.servers.watch(this.report, this.otherReports);
+    this.servers.watch(this.groupView?.own ?? this.report, this.groupView);
     const { group } = this.folder.state;
     this.folderTrouble = null;
     try {
@@ -405,12 +408,11 @@ export class Member {
     const { group } = this.folder.state;
     for (const { access, server } of this.servers.supervisors)
       access.attach(server ?? this.forming.moveIn?.server ?? null);
-    this.groupView = group && new GroupView(this.report, group, this.peers.contacts);
-    const views = this.groupView && new ServerViews(this.groupView);
+    const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
     // A server's clock must be right before the administrator lets it serve.
-    if (views !== null)
-      for (const { supervisor, view } of this.servers.placedIn(views)) supervisor.followMaster(view);
-    this.administrator.reconcile(views);
+    if (groupView !== null)
+      for (const { supervisor, local } of this.servers.placedIn(groupView)) supervisor.followMaster(local);
+    this.administrator.reconcile(groupView);
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */

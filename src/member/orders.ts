@@ -10,18 +10,18 @@ import type { Admitter } from './admission/admitter.js';
 import { decideFormation } from './decisions/formation.js';
 import { objectionToLoss } from './decisions/accept-loss.js';
 import { GroupView } from './decisions/group-view.js';
+import { LocalView } from './decisions/local-view.js';
 import type { Folder } from './directory/folder.js';
-import { ServerViews } from './decisions/server-views.js';
 import { decideChange, decideFinish } from './decisions/sharded-layout.js';
 import { layoutRequestShape } from './model/layout.js';
-import { isMemberName } from './model/member-list.js';
+import { serverName } from './model/member-list.js';
 import { wordsOf } from './model/note-kinds.js';
 import { sentenceOf, type Report } from './model/report.js';
-import { projectionIn } from './model/server-reports.js';
 import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
+import type { Supervisor } from './supervision/supervisor.js';
 
 /** A member at the moment of an order. */
 export interface OrderContext {
@@ -40,8 +40,7 @@ export interface OrderContext {
 
 export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
   const { report, servers, folder, peers, administrator } = context;
-  if (order === 'prove-lead')
-    return proveLead(administrator.linkTo(isMemberName(subject) ? subject : report.name), done);
+  if (order === 'prove-lead') return proveLead(supervisorOf(servers, subject)?.access.link ?? null, done);
   if (order === 'list-changes') {
     const { changes, files } = context.ledger;
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
@@ -92,24 +91,21 @@ function changeLayout(
   layouts.request((groupView, layout) => decideChange(groupView, layout, request), done);
 }
 
-/** @param subject the server; it may be empty if the member has only one */
-function acceptLoss(
-  { servers, peers }: OrderContext,
-  groupView: GroupView,
-  subject: string,
-  done: OrderDone,
-): void {
-  const placed = servers
-    .placedIn(new ServerViews(groupView))
-    .find(({ supervisor }) => supervisor === servers.single || supervisor.name === subject);
-  const controller = placed?.supervisor.controller;
-  if (!placed || !controller) return done('this member has no server of that shard');
-  const { own } = placed.view;
-  const others = peers.reports.flatMap(
-    (report) => projectionIn(groupView.group)?.reportsOf(report) ?? report,
+/** @param subject a `serverName`; it may be empty if the member has only one server */
+function supervisorOf({ supervisors }: Servers, subject: string): Supervisor | undefined {
+  return supervisors.find(
+    ({ shard, context }) =>
+      shard === undefined || serverName(context.settings.self, shard.number) === subject,
   );
-  const objection = own.trouble === undefined ? objectionToLoss(own, others) : sentenceOf(own.trouble);
-  if (objection === null) controller.acceptLoss(placed.view, done);
+}
+
+function acceptLoss({ servers }: OrderContext, groupView: GroupView, subject: string, done: OrderDone): void {
+  const supervisor = supervisorOf(servers, subject);
+  const local = supervisor && LocalView.of(groupView, supervisor.shard);
+  if (!local || !supervisor.controller) return done('this member has no server of that shard');
+  const { trouble } = local.own;
+  const objection = trouble === undefined ? objectionToLoss(local) : sentenceOf(trouble);
+  if (objection === null) supervisor.controller.acceptLoss(local, done);
   else done(objection);
 }
 

@@ -8,10 +8,12 @@ import type { Folder } from './directory/folder.js';
 import type { Exchange } from './exchange.js';
 import type { Forming } from './forming.js';
 import { stampOf } from './model/keyring.js';
-import type { AccessReport, Report } from './model/report.js';
+import type { Note } from './model/note-kinds.js';
+import type { AccessReport, Report, ServerReport } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import type { Notes } from './notes.js';
 import type { Peers } from './peers/peers.js';
+import type { Repair } from './repair/repair.js';
 import type { Servers } from './supervision/servers.js';
 
 export interface MemberParts {
@@ -29,6 +31,8 @@ export interface MemberParts {
   readonly notes: Notes;
   readonly exchange: Exchange;
   readonly servers: Servers;
+  /** That of the member's own directory. */
+  readonly repair: Repair;
 }
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
@@ -36,6 +40,8 @@ type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 
 export function ownReport(parts: MemberParts, status: MemberStatus): Report {
   const { settings, folder } = parts;
   const { state } = folder;
+  const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');
+  const notes = parts.notes.all;
   return {
     name: settings.self,
     id: state.id,
@@ -58,16 +64,32 @@ export function ownReport(parts: MemberParts, status: MemberStatus): Report {
         : status.phase,
     isLeaving: status.isLeaving,
     notes: parts.notes.texts,
-    typedNotes: parts.notes.all,
+    typedNotes: notes,
     access: accessReport(parts),
     changedSettings: parts.ledger.changedSettings,
     hasObserverUser: true,
     backup: status.backup,
     slowLogSerial: parts.exchange.slowLog.serial || undefined,
-    ...parts.servers.describe(status.phase === 'running'),
     isReady: status.isReady,
     trouble: status.trouble,
+    hasFailingDisk: parts.repair.hasFailingDisk,
+    hasDamagedFiles: parts.repair.isDamaged,
+    servers: servers.map((server) => withMemberStatus(server, status, notes)),
+    sentinel,
+    onlyJob,
+    layoutVote,
   };
+}
+
+/** A member's trouble is also that of each server. Its only server also shares its readiness and its notes. */
+function withMemberStatus(
+  server: ServerReport,
+  { isReady, trouble }: MemberStatus,
+  typedNotes: readonly Note[],
+): ServerReport {
+  return server.shard === undefined
+    ? { ...server, isReady, trouble, typedNotes }
+    : { ...server, trouble: server.trouble ?? trouble };
 }
 
 function accessReport(parts: MemberParts): AccessReport {

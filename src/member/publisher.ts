@@ -1,5 +1,6 @@
 /** Decides when a member's subscribers get an update, and stamps each version of its report and its routing. */
 import { shardedLayoutOf } from './model/layout.js';
+import { isSharded } from './model/member-list.js';
 import type { Report, ServerReport } from './model/report.js';
 import type { Routing } from './model/routing.js';
 import { hasReached, type Deadlines } from './model/schedule.js';
@@ -28,8 +29,8 @@ export class Publisher {
     const { backup, notes, reachedRuns, addresses, servers, ...rest } = report;
     const urgent = [
       // The ledger's digest covers the contents of the files, which can be long.
-      { ...urgentPartOf(rest), access: { ...rest.access, files: rest.access?.files?.length } },
-      servers?.map(urgentPartOf),
+      { ...rest, typedNotes: undefined, access: { ...rest.access, files: rest.access?.files?.length } },
+      servers.map(urgentPartOf),
       backup && { ...backup, newestMs: 0 },
     ];
     // These change often, or at all members together.
@@ -38,11 +39,8 @@ export class Publisher {
       notes,
       reachedRuns,
       addresses,
-      [report, ...(servers ?? [])].map(({ typedNotes, fitness, silenceLimitMs }) => [
-        typedNotes,
-        fitness,
-        silenceLimitMs,
-      ]),
+      report.typedNotes,
+      servers.map(({ typedNotes, fitness, silenceLimitMs }) => [typedNotes, fitness, silenceLimitMs]),
     ]);
     const isRevised =
       this.hasChanged('urgent', urgent) ||
@@ -56,7 +54,8 @@ export class Publisher {
     if (this.hasChanged('answers', [this.revisions.report, access, answerState])) this.push('report');
 
     const forProxies = [report.list, report.group?.id, shardedLayoutOf(report.group)?.version, addresses];
-    if (this.hasChanged('proxy report', forProxies)) this.proxyReport = { ...report, servers: undefined };
+    if (this.hasChanged('proxy report', forProxies))
+      this.proxyReport = isSharded(report.list) ? { ...report, servers: [] } : report;
     if (this.hasChanged('routing', [routing, forProxies, access])) {
       this.routing = routing;
       this.revisions.routing++;
@@ -74,10 +73,10 @@ export class Publisher {
 }
 
 function urgentPartOf(report: ServerReport): object {
-  const { server, fitness } = report;
+  const { view, fitness } = report;
   return {
     ...report,
-    server: server && { ...server, offset: 0 },
+    view: view && { ...view, offset: 0 },
     fitness: fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state])),
     typedNotes: undefined,
     silenceLimitMs: undefined,

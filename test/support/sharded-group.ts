@@ -49,13 +49,13 @@ export function callShard(world: ServedWorld, host: string, shard: number, ...ar
 export function untilConverged(world: ServedWorld, hosts: readonly string[]): void {
   const hasConverged = (host: string): boolean => {
     if (!world.isReady(host)) return false;
-    const { name, servers = [] } = world.machine(host).member!.report;
+    const { name, servers } = world.machine(host).member!.report;
     const { shards, version } = layoutAt(world, host);
     return (
       version === layoutAt(world, hosts[0]).version &&
       shards.every(isPlaced) &&
       servers.length === shards.filter(({ members }) => members.includes(name)).length &&
-      servers.every(({ isReady, server }) => isReady && server?.counts === true)
+      servers.every(({ isReady, view }) => isReady && view?.isInSync === true)
     );
   };
   world.until(() => hosts.every(hasConverged), 2 * LIMIT_MS);
@@ -64,7 +64,7 @@ export function untilConverged(world: ServedWorld, hosts: readonly string[]): vo
 export function moveSlots(world: ServedWorld, from: number, to: number, first: number, last: number): void {
   const [[source], [target]] = [world.mastersOf(from), world.mastersOf(to)];
   const node = () =>
-    world.machine(target).member!.report.servers!.find(({ shard }) => shard.number === to)!.server!.node!;
+    world.machine(target).member!.report.servers.find(({ shard }) => shard?.number === to)!.view!.node!;
   const { id, slots } = node();
   expect(
     callShard(

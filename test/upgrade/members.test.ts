@@ -21,7 +21,7 @@ function untilAllNameMaster(group: MixedGroup, hosts = group.hosts): void {
 function untilVotersAreDeclared(group: MixedGroup): void {
   const { current, hosts } = group;
   const voters = () =>
-    hosts.flatMap((host) => current.machine(host).member?.report.server?.committed?.voters ?? []);
+    hosts.flatMap((host) => current.machine(host).member?.report.servers[0].view?.committed?.voters ?? []);
   group.until(() => voters().length === hosts.length);
 }
 

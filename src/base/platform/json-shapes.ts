@@ -5,7 +5,8 @@ export type Shape<Value> = v.GenericSchema<Value>;
 
 /** The type of the values that a shape accepts. */
 export type Shaped<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
-type Frozen<Value> = { readonly [Key in keyof Value]: Frozen<Value[Key]> };
+type Frozen<Value> = { readonly [Key in keyof Value]: FrozenField<Value[Key]> };
+type FrozenField<Value> = Value extends string ? Value : Frozen<Value>;
 
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** An id or a digest. It may stand in a configuration file without quotes. */

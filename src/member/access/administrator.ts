@@ -2,32 +2,33 @@
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
+import { LocalView } from '../decisions/local-view.js';
+import type { ShardView } from '../decisions/shard-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
-import type { ServerViews } from '../decisions/server-views.js';
-import { shardedLayoutOf, shardName } from '../model/layout.js';
+import { shardName, type ShardId } from '../model/layout.js';
 import { TOMBSTONE_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
-import { Commit } from './commit.js';
+import { Commit, type AskLeads } from './commit.js';
 import { ConfigFiles } from './config-files.js';
 import { LedgerExchange } from './ledger-exchange.js';
-import type { Quorum } from './quorums.js';
 import { ServerAccess, type ChangeCoordinator, type ServerAccessContext } from './server-access.js';
 import type { ServerLink } from './server-link.js';
 
 export interface AdministratorContext extends ServerAccessContext {
   readonly self: MemberName;
   readonly log: Logger;
-  /** Asks another member whether this server is the master at this moment. */
-  askLeads(server: MemberName, callback: (leads: boolean) => void): void;
+  /** For the servers of other members. */
+  readonly askLeads: AskLeads;
 }
 
 export class Administrator implements ChangeCoordinator {
   readonly queue: ChangeQueue;
   readonly ledgerExchange: LedgerExchange;
 
-  private readonly servers = new Map<MemberName, ServerAccess>();
+  /** By the number of the shard. */
+  private readonly servers = new Map<number | undefined, ServerAccess>();
   /** Each server from the first waiting command of a batch until its confirmation. The member's turn goes to the first. */
   private readonly waiting = new Set<ServerAccess>();
   private groupView: GroupView | null = null;
@@ -64,34 +65,34 @@ export class Administrator implements ChangeCoordinator {
     };
   }
 
-  addServer(name: MemberName): ServerAccess {
-    const access = new ServerAccess(name, this.context, this);
-    this.servers.set(name, access);
+  addServer(shard: ShardId | undefined): ServerAccess {
+    const access = new ServerAccess(shard, this.context, this);
+    this.servers.set(shard?.number, access);
     return access;
   }
 
   removeServer(access: ServerAccess): void {
     access.attach(null);
-    this.servers.delete(access.name);
+    this.servers.delete(access.shard?.number);
   }
 
-  linkTo(server: MemberName): ServerLink | null {
-    return this.servers.get(server)?.link ?? null;
+  private linkTo(shard: ShardId | undefined): ServerLink | null {
+    return this.servers.get(shard?.number)?.link ?? null;
   }
 
-  /** @param views null before the member has a group */
-  reconcile(views: ServerViews | null): void {
-    this.groupView = views?.member ?? null;
+  /** @param groupView null before the member has a group */
+  reconcile(groupView: GroupView | null): void {
+    this.groupView = groupView;
     const servers = [...this.servers.values()].flatMap((access) => {
-      const view = views && views.of(access.name);
+      const view = groupView && LocalView.of(groupView, access.shard);
       return view === undefined ? [] : { access, view };
     });
     this.queue.ask(this.context.self, this.wantsTurn);
     for (const { access, view } of servers) access.reconcile(view);
-    if (views !== null) {
-      this.checkCommits(views.whole);
-      this.forgetOld(views.member);
-      if (servers.some(({ access }) => access.link?.status?.doubt === 0)) this.takeLostLines(views.member);
+    if (groupView !== null) {
+      this.checkCommits(groupView);
+      this.forgetOld(groupView);
+      if (servers.some(({ access }) => access.link?.status?.doubt === 0)) this.takeLostLines(groupView);
     }
     for (const { access, view } of servers) access.instruct(view);
   }
@@ -157,14 +158,14 @@ export class Administrator implements ChangeCoordinator {
 
   private commit(done: (problem: string | null) => void): void {
     const { context } = this;
-    const askLeads: AdministratorContext['askLeads'] = (name, callback) => {
+    const askLeads: AskLeads = (member, shard, callback) => {
       const onAnswer = (leads: boolean): void => {
         callback(leads);
         if (leads) context.onChange();
       };
-      const link = this.linkTo(name);
+      const link = member === context.self ? this.linkTo(shard) : null;
       if (link !== null) link.askLeads(onAnswer);
-      else context.askLeads(name, onAnswer);
+      else context.askLeads(member, shard, onAnswer);
     };
     this.commits.set(new Commit(context.platform.clock.monotonicMs(), askLeads), done);
     context.onChange();
@@ -192,11 +193,9 @@ export class Administrator implements ChangeCoordinator {
   }
 }
 
-function describeLack(lacking: readonly Quorum[], { list, group }: GroupView): string {
-  const nameOf = (names: Quorum): string => {
-    const shard = shardedLayoutOf(group)?.shards.find(({ members }) => members === names);
-    return shard === undefined ? `the shard of ${names.join(', ')}` : shardName(shard);
-  };
+function describeLack(lacking: readonly ShardView[], { list }: GroupView): string {
+  const nameOf = ({ named, members }: ShardView): string =>
+    named === undefined ? `the shard of ${members.join(', ')}` : shardName(named);
   const shards = lacking.map(nameOf).join(' and ');
   const start = list.isCluster
     ? `The change is missing at ${shards}`

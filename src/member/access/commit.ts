@@ -6,56 +6,67 @@
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { ShardView } from '../decisions/leadership.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { ShardView } from '../decisions/shard-view.js';
+import type { ShardId } from '../model/layout.js';
+import { majorityOf, serverName, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
-import type { Quorum } from './quorums.js';
+
+/** Asks whether a member's server is the master at this moment. */
+export type AskLeads = (
+  member: MemberName,
+  shard: ShardId | undefined,
+  callback: (leads: boolean) => void,
+) => void;
 
 export class Commit {
   /** The digests of this member's ledger since the change. A member that reports one of them has the change. */
   private readonly digests = new Set<string>();
-  private readonly holders = new Set<MemberName>();
+  /** The servers that have the change, by `serverName`. */
+  private readonly holders = new Set<string>();
   /** The masters that were asked whether they lead, after most members of their shards had the change. */
-  private readonly proofs = new Map<MemberName, 'asked' | 'given'>();
+  private readonly proofs = new Map<string, 'asked' | 'given'>();
 
   constructor(
     private readonly beganMs: number,
-    private readonly askLeads: (name: MemberName, callback: (leads: boolean) => void) => void,
+    private readonly askLeads: AskLeads,
   ) {}
 
   /** Returns the shards that lack the change, or null while it is too early to say. */
-  reconcile(groupView: GroupView, digest: string, nowMs: number): Quorum[] | null {
+  reconcile(groupView: GroupView, digest: string, nowMs: number): ShardView[] | null {
+    const { holders } = this;
     this.digests.add(digest);
-    for (const { name, access } of groupView.all)
-      if (this.digests.has(access?.appliedLedger ?? '')) this.holders.add(name);
+    for (const { name, shard, appliedLedger } of groupView.servers)
+      if (this.digests.has(appliedLedger ?? '')) holders.add(serverName(name, shard?.number));
     // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
-    const isAwaited = groupView.all.some(({ name }) => !this.holders.has(name));
+    const isAwaited = groupView.servers.some(
+      ({ name, shard }) => !holders.has(serverName(name, shard?.number)),
+    );
     if (isAwaited && nowMs - this.beganMs < PEER_TIMEOUT_MS) return null;
     const confirmed = groupView.shards.filter((shard) => this.hasChange(shard));
-    const ownedSlots = confirmed.reduce((sum, { master }) => sum + (master?.server?.node?.slots ?? 0), 0);
     // A shard that is being added or removed may have no master. It has no data, and gets none while its members are unreachable.
-    if (ownedSlots === SLOT_COUNT) return [];
-    const lacking = groupView.shards
-      .filter((shard) => !confirmed.includes(shard))
-      .map(({ members }) => members);
-    const isHopeless = (quorum: Quorum): boolean =>
+    if (confirmed.reduce((sum, { slotCount }) => sum + slotCount, 0) === SLOT_COUNT) return [];
+    const lacking = groupView.shards.filter((shard) => !confirmed.includes(shard));
+    const isHopeless = ({ members, named }: ShardView): boolean =>
       groupView.hasAskedAll &&
-      quorum.filter((name) => this.holders.has(name) || groupView.reportOf(name) !== undefined).length <
-        majorityOf(quorum.length);
+      members.filter(
+        (name) => holders.has(serverName(name, named?.number)) || groupView.reportOf(name) !== undefined,
+      ).length < majorityOf(members.length);
     return lacking.every(isHopeless) || nowMs - this.beganMs >= CHANGE_TIMEOUT_MS ? lacking : null;
   }
 
-  private hasChange(shard: ShardView): boolean {
-    const quorum = shard.members;
-    const holders = quorum.filter((name) => this.holders.has(name));
-    if (holders.length === quorum.length) return true;
-    if (holders.length < majorityOf(quorum.length)) return false;
+  private hasChange({ members, master, named }: ShardView): boolean {
     const { proofs } = this;
-    if (holders.some((name) => proofs.get(name) === 'given')) return true;
-    const master = holders.find((name) => name === shard.master?.name);
-    if (master !== undefined && !proofs.has(master)) {
-      proofs.set(master, 'asked');
-      this.askLeads(master, (leads) => (leads ? proofs.set(master, 'given') : proofs.delete(master)));
+    const holders = members
+      .map((name) => serverName(name, named?.number))
+      .filter((key) => this.holders.has(key));
+    if (holders.length === members.length) return true;
+    if (holders.length < majorityOf(members.length)) return false;
+    if (holders.some((key) => proofs.get(key) === 'given')) return true;
+    if (master === null) return false;
+    const key = serverName(master.name, named?.number);
+    if (holders.includes(key) && !proofs.has(key)) {
+      proofs.set(key, 'asked');
+      this.askLeads(master.name, named, (leads) => (leads ? proofs.set(key, 'given') : proofs.delete(key)));
     }
     return false;
   }

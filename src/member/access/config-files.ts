@@ -124,7 +124,9 @@ export class ConfigFiles {
 
   /** Those of the other members with data; null for one that is not known. */
   private otherFiles({ list, others }: Members): (Fingerprints | null)[] {
-    const unlisted = others.filter(({ name, server }) => server !== null && !list.names.includes(name));
+    const unlisted = others.filter(
+      ({ name, servers }) => servers.some(({ view }) => view !== null) && !list.names.includes(name),
+    );
     return [...dataMembers(list), ...unlisted.map(({ name }) => name)]
       .filter((name) => name !== this.self)
       .map(

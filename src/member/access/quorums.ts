@@ -4,14 +4,15 @@
  * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
  */
 import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report, ServerReport } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];
 
 /** A spare of a cluster has no shard, and asks the first one. */
-export function ownQuorum({ shard, shards }: GroupView): Quorum {
-  return shard.members.length > 0 ? shard.members : shards[0].members;
+export function ownQuorum({ shard, groupView }: LocalView): Quorum {
+  return shard.members.length > 0 ? shard.members : groupView.shards[0].members;
 }
 
 /** The members that have answered in this round or a later one, and this member. */
@@ -31,10 +32,10 @@ export function hasAllChanges(quorum: Quorum, heard: readonly Report[]): boolean
   return reports.length === quorum.length || informed.length >= majorityOf(quorum.length);
 }
 
-/** Whether one of these members has a working master whose gate is open. */
-export function hasOpenMaster(heard: readonly Report[]): boolean {
-  return heard.some(
-    ({ server, access }) => server?.isLeading === true && server.counts && access?.isInDoubt !== true,
+/** The writable masters whose gates are open. */
+export function openMasters({ shards }: GroupView): ServerReport[] {
+  return shards.flatMap(({ master, isWritable }) =>
+    isWritable && master?.isInDoubt === false ? master : [],
   );
 }
 

@@ -3,15 +3,16 @@ import type { Platform } from '../../base/platform/platform.js';
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
 import type { ServerProcess } from '../components/server-process.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
-import type { AccessReport } from '../model/report.js';
+import type { ShardId } from '../model/layout.js';
+import { majorityOf } from '../model/member-list.js';
+import type { AccessReport, ServerReport } from '../model/report.js';
 import type { Schedule } from '../model/schedule.js';
 import type { Peers } from '../peers/peers.js';
 import { CHANGE_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
 import type { Ledger } from './ledger.js';
-import { hasAllChanges, hasOpenMaster, hasSilentReplica, hasTried, heardIn, ownQuorum } from './quorums.js';
+import { hasAllChanges, hasSilentReplica, hasTried, heardIn, openMasters, ownQuorum } from './quorums.js';
 import { ServerLink } from './server-link.js';
 
 /** The way of one batch of the server. */
@@ -54,7 +55,8 @@ export class ServerAccess {
   private keptReplicas: readonly string[] | undefined;
 
   constructor(
-    readonly name: MemberName,
+    /** Only with `--shards`. */
+    readonly shard: ShardId | undefined,
     private readonly context: ServerAccessContext,
     private readonly coordinator: ChangeCoordinator,
   ) {
@@ -95,19 +97,19 @@ export class ServerAccess {
     this.coordinator.releaseTurn(this);
   }
 
-  /** @param groupView that of this server; null before the member has a group */
-  reconcile(groupView: GroupView | null): void {
+  /** @param local null before the member has a group */
+  reconcile(local: LocalView | null): void {
     const status = this.link?.status ?? null;
-    this.confirms = groupView === null ? status?.doubt : this.inquire(groupView, status);
-    if (status !== null) this.advance(groupView, status);
+    this.confirms = local === null ? status?.doubt : this.inquire(local, status);
+    if (status !== null) this.advance(local, status);
   }
 
   /** Sends the results of {@link reconcile}, with the changes that the other servers have made meanwhile. */
-  instruct(groupView: GroupView | null): void {
+  instruct(local: LocalView | null): void {
     const { ledger } = this.context;
     const status = this.link?.status ?? null;
     const { link, work, confirms, keptReplicas } = this;
-    const isCutOff = groupView !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(groupView);
+    const isCutOff = local !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(local);
     const instruction: Omit<Instruction, 'runId'> = {
       ledger:
         status === null || status.digest === ledger.digest
@@ -135,7 +137,7 @@ export class ServerAccess {
   }
 
   /** Returns the closing of the gate that can end now. */
-  private inquire(groupView: GroupView, status: ServerStatus | null): number | undefined {
+  private inquire(local: LocalView, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
     const closing = status?.doubt ?? 0;
     // A server that has opened its gate by itself has not compared its file with the changes.
@@ -144,13 +146,14 @@ export class ServerAccess {
       this.inquiry = { closing, round: peers.beginRound() };
       this.conditions.hasHeld('alone', false, 0);
     }
-    const quorum = ownQuorum(groupView);
-    const heard = heardIn(groupView, this.inquiry.round);
-    const works = groupView.own.server?.counts === true && hasTried(groupView, quorum, this.inquiry.round);
+    const quorum = ownQuorum(local);
+    const heard = heardIn(local.groupView, this.inquiry.round);
+    const works = local.own.view?.isInSync === true && hasTried(local.groupView, quorum, this.inquiry.round);
     const isAlone = !hasSilentReplica(quorum, heard, this.link?.server.view?.replicas ?? []);
+    const isHeard = ({ name }: ServerReport): boolean => heard.some((report) => report.name === name);
     const isSure =
       hasAllChanges(quorum, heard) ||
-      (status?.isMaster !== true && hasOpenMaster(heard.slice(1))) ||
+      (status?.isMaster !== true && otherOpenMasters(local).some(isHeard)) ||
       // A master that works without most members, as after `accept-loss`, goes on with the changes that the others have.
       this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, PROPAGATION_MS);
     if (!isSure) return undefined;
@@ -161,7 +164,7 @@ export class ServerAccess {
     return closing;
   }
 
-  private advance(groupView: GroupView | null, status: ServerStatus): void {
+  private advance(local: LocalView | null, status: ServerStatus): void {
     const { wantedBatch, batch, isOpen } = status;
     const { work, context } = this;
     const nowMs = context.platform.clock.monotonicMs();
@@ -170,9 +173,9 @@ export class ServerAccess {
     } else if (work === null && wantedBatch !== null) {
       this.coordinator.requestTurn(this);
       this.work = { kind: 'asking', batch: wantedBatch, round: context.peers.beginRound(), sinceMs: nowMs };
-      this.advance(groupView, status);
+      this.advance(local, status);
     } else if (work?.kind === 'asking') {
-      const obstacle = this.obstacleToTurn(groupView, work.round);
+      const obstacle = this.obstacleToTurn(local, work.round);
       if (obstacle?.isFinal === false && nowMs - work.sinceMs < CHANGE_TIMEOUT_MS) return;
       const refusal = obstacle && `TRYAGAIN The change was not made, because ${obstacle.reason}`;
       this.work = { kind: 'deciding', batch: work.batch, refusal };
@@ -183,12 +186,12 @@ export class ServerAccess {
   }
 
   private obstacleToTurn(
-    groupView: GroupView | null,
+    local: LocalView | null,
     round: number,
   ): { reason: string; isFinal: boolean } | null {
-    if (groupView === null) return { reason: 'the group is not formed yet', isFinal: true };
-    const quorum = ownQuorum(groupView);
-    const heard = heardIn(groupView, round);
+    if (local === null) return { reason: 'the group is not formed yet', isFinal: true };
+    const quorum = ownQuorum(local);
+    const heard = heardIn(local.groupView, round);
     if (!hasAllChanges(quorum, heard)) {
       const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
       return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
@@ -208,8 +211,12 @@ export class ServerAccess {
   }
 }
 
-function isCutOffIn(groupView: GroupView): boolean {
-  const quorum = ownQuorum(groupView);
-  const count = quorum.filter((name) => groupView.reportOf(name) !== undefined).length;
-  return count < majorityOf(quorum.length) && !hasOpenMaster(groupView.others);
+function isCutOffIn(local: LocalView): boolean {
+  const quorum = ownQuorum(local);
+  const count = quorum.filter((name) => local.groupView.reportOf(name) !== undefined).length;
+  return count < majorityOf(quorum.length) && otherOpenMasters(local).length === 0;
+}
+
+function otherOpenMasters({ groupView, own }: LocalView): ServerReport[] {
+  return openMasters(groupView).filter((master) => master !== own);
 }

@@ -138,12 +138,13 @@ export class Admitter {
     this.ownPlaces.watch([]);
   }
 
-  private factsIn({ own, group, contacts }: GroupView): AdmissionFacts {
+  private factsIn({ own, group, contacts, shards }: GroupView): AdmissionFacts {
     const { ownPlaces, formerNames, mustBeReached, original } = this;
     ownPlaces.watch([own.name, ...this.formerPlaces, ...(original === null ? [] : [original])]);
     const places = new Map([...ownPlaces.contacts].filter(([name]) => name !== original));
     const { name: savedName, secret } = this.context.folder.state;
-    return { own, group, secret, savedName, formerNames, contacts, ownPlaces: places, mustBeReached };
+    const shard = group.layout === null ? shards[0] : null;
+    return { own, group, shard, secret, savedName, formerNames, contacts, ownPlaces: places, mustBeReached };
   }
 
   private remember(groupView: GroupView): void {

@@ -11,6 +11,8 @@ import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
+  serverAddress,
+  serverName,
   SHARD_BUS_OFFSET,
   votingMembers,
   votingWitness,
@@ -63,7 +65,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     `appenddirname ${word(dirname(config.manifestFile))}`,
     `appendfilename ${word(config.oldLogFile)}`,
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
-    ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
+    ...listeningLines(settings),
     ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
     `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
     ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
@@ -106,7 +108,7 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
     `masteruser ${username}`,
     `masterauth ${password}`,
     `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
-    `durable-name ${settings.self}`,
+    `durable-name ${serverName(settings.self, settings.shard?.number)}`,
     'replica-refuse-empty-master yes',
     'shutdown-on-sigterm failover',
     'shutdown-on-sigint failover',
@@ -129,7 +131,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
       ...master,
     ];
   }
-  const { host, port } = addressOf(settings.self, 'clients');
+  const { host, port } = serverAddress(settings.self, settings);
   const announcedIp = isNumericAddress(host)
     ? host
     : isWildcard(settings.bindHost) || mayBeBehindNat(settings)
@@ -138,7 +140,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   return [
     'cluster-enabled yes',
     'cluster-shard-elections yes',
-    ...(settings.shardName === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
+    ...(settings.shard === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
     'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,
@@ -190,9 +192,9 @@ function commonLines(settings: MemberSettings): string[] {
   ];
 }
 
-function listeningLines(settings: MemberSettings, kind: PortKind): string[] {
+function listeningLines(settings: MemberSettings): string[] {
   const { self, directory, logFormat, tlsFiles } = settings;
-  const { port } = addressOf(self, kind);
+  const { port } = serverAddress(self, settings);
   const lines = [
     `bind ${bindHostsOf(settings).join(' ')}`,
     `dir ${word(directory)}`,

@@ -12,7 +12,7 @@ import {
   addressOf,
   isSharded,
   proxyPortOf,
-  serverName,
+  serverAddress,
   shardNumberAt,
   type MemberList,
   type MemberName,
@@ -53,15 +53,13 @@ export function startGroupProxy(
 }
 
 /** The nodes that a proxy asks for the others. Two on each machine, so that it starts while any one shard is down. */
-export function clusterSeeds({ names }: MemberList, group: Group): HostAndPort[] {
+export function clusterSeeds(list: MemberList, group: Group): HostAndPort[] {
   const layout = shardedLayoutOf(group);
-  const serversOf = (name: MemberName): MemberName[] =>
-    layout?.shards.flatMap(({ members, number }) =>
-      members.includes(name) ? serverName(name, number) : [],
-    ) ?? [name];
-  return (layout === null ? names : hostsIn(layout))
-    .flatMap((name) => serversOf(name).slice(0, 2))
-    .map((name) => addressOf(name, 'clients'));
+  const serversOf = (name: MemberName): HostAndPort[] =>
+    layout?.shards.flatMap((shard) =>
+      shard.members.includes(name) ? serverAddress(name, { list, shard }) : [],
+    ) ?? [serverAddress(name, { list })];
+  return (layout === null ? list.names : hostsIn(layout)).flatMap((name) => serversOf(name).slice(0, 2));
 }
 
 /** The callback for the opening of a proxy's ports. */

@@ -12,7 +12,7 @@ import { localHostOf } from '../addresses/listening.js';
 import type { Folder } from '../directory/folder.js';
 import type { ServerFiles } from '../directory/server-files.js';
 import { ServeError } from '../model/errors.js';
-import { addressOf } from '../model/member-list.js';
+import { serverAddress } from '../model/member-list.js';
 import type { Deadlines } from '../model/schedule.js';
 import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
 import type { Users } from '../model/users.js';
@@ -31,11 +31,11 @@ import type { ServerWatch } from './server-watch.js';
 import { readServer, viewCommands, viewFields, type OwnServer } from './views.js';
 
 /** A process that has not answered for so many timeouts in a row is killed, unless it is working. See also server-watch.ts. */
-const MOST_TIMEOUTS = 15;
+const MAX_TIMEOUTS = 15;
 /** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
 const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
 /** So many ends within the period end the member. */
-const MOST_EXITS = 5;
+const MAX_EXITS = 5;
 /** The errors of a process that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
 
@@ -120,7 +120,7 @@ export class ServerProcess {
   connect(takesPush?: ConnectionOptions['takesPush']): ClientConnection {
     const { platform, network } = this.context.machine;
     const { settings, serverWatch } = this.context;
-    const { port } = addressOf(settings.self, settings.list.isCluster ? 'clients' : 'server');
+    const { port } = serverAddress(settings.self, settings);
     const address = { host: localHostOf(settings), port };
     const { username, password } = this.credentials;
     return new ClientConnection(
@@ -255,7 +255,7 @@ export class ServerProcess {
     if (isTimeout(error) && this.view !== null && this.context.serverWatch.wasBusy) return this.read();
     const { view: former, reading } = this;
     this.reading = 'no';
-    this.view = error === null ? readServer(replies) : null;
+    this.view = error === null ? readServer(replies, this.context.settings) : null;
     this.isBusy = replies.some((reply) => reply instanceof ReplyError && reply.code === 'BUSY');
     this.noteOutcome(error);
     if (error === null) this.logProgress(replies);
@@ -292,7 +292,7 @@ export class ServerProcess {
         `The server does not answer: ${reasonOf(error)}`,
         error instanceof ReplyError ? 'warning' : 'notice',
       );
-    if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
+    if (this.timeouts < MAX_TIMEOUTS || this.state.kind !== 'running') return;
     this.context.log.warning('The server is unresponsive. Killing it.');
     this.state.process.kill('SIGKILL');
   }
@@ -345,8 +345,8 @@ export class ServerProcess {
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
     if (hasCrashed) this.context.log.warning(`The server exited: ${how}.`);
-    if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
-      const text = `the server exited ${MOST_EXITS} times within a minute. See its log lines for the reason.`;
+    if (hasCrashed && this.exitsAtMs.length >= MAX_EXITS) {
+      const text = `the server exited ${MAX_EXITS} times within a minute. See its log lines for the reason.`;
       this.context.onFailure(new ServeError('PART_FAILED', text));
     }
     for (const callback of stopCallbacks) callback();

@@ -13,7 +13,8 @@ import type { OverloadReport } from '../../operations/monitoring/model/overload.
 import { describeStall, type StallReport } from '../../operations/monitoring/model/stall.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import type { Report, ServerView } from '../model/report.js';
+import type { LocalView } from '../decisions/local-view.js';
+import type { ServerReport, ServerView } from '../model/report.js';
 import type { Deadlines } from '../model/schedule.js';
 import type { MemberSettings, RunningProcess } from '../model/settings.js';
 import {
@@ -46,6 +47,8 @@ export class ServerWatch {
   private overdueAtMs = Infinity;
   private process: RunningProcess | null = null;
   private wasMaster = false;
+  /** That of the last view, because a stalled server may give none. */
+  private term = 0;
   private noticedAtMs = 0;
   private replacedAtMs = Infinity;
   private lastProblem = '';
@@ -98,7 +101,7 @@ export class ServerWatch {
     return isReplaying ? { cause: 'replay', command: '', client: '', sinceMs } : undefined;
   }
 
-  get report(): Pick<Report, 'stall' | 'busyHeartbeat' | 'quarantine'> {
+  get report(): Pick<ServerReport, 'stall' | 'busyHeartbeat' | 'quarantine'> {
     const { stall, running, wasMaster, settings } = this;
     const isSuspect = settings.busyTimeoutMs === undefined && wasMaster && this.isWorking;
     const calls = this.quarantine.calls(isSuspect ? running : undefined);
@@ -149,13 +152,13 @@ export class ServerWatch {
     return command !== null;
   }
 
-  /** @param mates the reports of the other members that have copies of the same data */
-  reconcile(own: ServerView | null, mates: readonly Report[]): void {
+  /** @param local undefined before the member has a group */
+  reconcile(own: ServerView | null, local: LocalView | undefined): void {
     const { stall } = this;
     const nowMs = this.platform.clock.monotonicMs();
     if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_MEMORY_MS) this.stall = undefined;
     if (this.process === null) return;
-    if (own !== null) this.wasMaster = own.master === null;
+    if (own !== null) [this.wasMaster, this.term] = [own.master === null, own.term];
     this.readPulse();
     const command = this.read();
     const isKnown =
@@ -167,11 +170,11 @@ export class ServerWatch {
     if (command === null) return;
     if (!isKnown) this.begin(command, 'running');
     const isReplaced =
-      this.wasMaster && mates.some(({ server }) => server?.isLeading === true && server.counts);
+      this.wasMaster && local?.shard.hasReplaced({ name: this.settings.self, term: this.term }) === true;
     this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
     const { busyTimeoutMs } = this.settings;
     if (this.elapsedMs >= (busyTimeoutMs ?? Infinity)) this.overdueAtMs = Math.min(this.overdueAtMs, nowMs);
-    const blocksGroup = this.wasMaster && mates.length > 0;
+    const blocksGroup = this.wasMaster && (local?.others.length ?? 0) > 0;
     const mustKill = nowMs >= this.killAtMs(blocksGroup);
     // With a busy timeout, a master that is replaced earlier has had another fault.
     const costsServer =

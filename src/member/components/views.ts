@@ -11,7 +11,14 @@ import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../operations/monitoring/reading/member-text.js';
 import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
-import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import {
+  isMemberName,
+  memberAt,
+  memberOfServer,
+  nameAt,
+  type MemberName,
+  type ServerScope,
+} from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
@@ -41,7 +48,10 @@ export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefine
   return Array.isArray(viewReply) ? infoFields(viewReply[1]) : undefined;
 }
 
-export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+export function readServer(
+  [viewReply, nodesReply, clusterInfo]: readonly Reply[],
+  scope: ServerScope,
+): OwnServer | null {
   if (!Array.isArray(viewReply)) return null;
   const [revision, infoReply, recordText, news] = viewReply;
   const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
@@ -62,24 +72,25 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     ? count('durable_members_connected') >= count('durable_replicas_needed') &&
       count('durable_isolated') === 0
     : isLinkUp && lostMaster === undefined;
-  const kind = myself === undefined ? 'server' : 'clients';
   const replicas = [...listedReplicas(info).values()].map((fields) =>
-    nameAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, kind),
+    memberAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, scope),
   );
-  const master = nameAt({ host: info.get('master_host') ?? '', port: count('master_port') }, kind);
+  const master = memberAt({ host: info.get('master_host') ?? '', port: count('master_port') }, scope);
   const term = parseTerm(info.get('durable_history_term'));
+  const membersOf = (servers?: readonly (string | undefined)[]): MemberName[] | undefined =>
+    servers?.flatMap((name) => memberOfServer(name ?? '', scope.shard?.number) ?? []);
   const [list, voters] = ['durable_list', 'durable_voters'].map((name) =>
-    info.get(name)?.split(',').filter(isMemberName),
+    membersOf(info.get(name)?.split(',')),
   );
   const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
-    counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
-    wait: waitIn(info, kind),
+    isInSync: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
+    wait: waitIn(info, scope),
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
-    recorded: record?.members.map(({ name }) => name).filter(isMemberName),
+    recorded: membersOf(record?.members.map(({ name }) => name)),
     committed: list && voters && { list, voters },
     term: term?.number ?? 0,
     termOwner: term?.owner,
@@ -116,7 +127,7 @@ export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
 
 /** The view of any server, from its reply to INFO. */
 export function readInfo(reply: Reply): ServerView | null {
-  return readServer([[0, reply]])?.shared ?? null;
+  return readServer([[0, reply]], { list: { isCluster: false } })?.shared ?? null;
 }
 
 /** Undefined if all replicas of this server belong to members. */
@@ -134,11 +145,11 @@ export function outsideReplicasOf(
   return outside.length === 0 ? undefined : outside;
 }
 
-function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined {
+function waitIn(info: InfoFields, scope: ServerScope): ServerWait | undefined {
   const wait = readWait(info);
   if (wait === null) return undefined;
   const voters = wait.voters.map(({ address, state, isWitness }) => {
-    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state, isWitness };
+    return { name: isWitness ? nameAt(address, 'peers') : memberAt(address, scope), state, isWitness };
   });
   return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
 }

@@ -1,18 +1,20 @@
 /** Keeps one node of a cluster in touch with the others, and in its shard of the layout. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { firstSlots, shardOf } from '../decisions/layout.js';
+import { firstSlots } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
-import type { GroupView } from '../decisions/group-view.js';
-import { hasJoinedShard, headOf, isOwner } from '../decisions/shard.js';
+import type { LocalView } from '../decisions/local-view.js';
+import { hasJoinedShard, headOf } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, SHARD_BUS_OFFSET } from '../model/member-list.js';
+import { serverAddress, serverName, SHARD_BUS_OFFSET } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import type { Layout, Report, Shard } from '../model/report.js';
+import { hasSlots, type Layout, type ServerReport } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
 import type { OwnServer } from '../components/views.js';
+import type { ShardView } from '../decisions/shard-view.js';
+import { serverId } from '../model/layout.js';
 import { PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
-import type { Condition, Controller, ControllerContext } from './controller.js';
+import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { keepLogins } from './logins.js';
 
 /** What differs between the node of a `--cluster` member and the server of one of a member's shards. */
@@ -20,10 +22,10 @@ export interface NodePlacement {
   /** The node has had slots, or has followed a master. */
   readonly wasPlaced: boolean;
   notePlaced(): void;
-  /** Whether the node may begin to copy this master now. */
-  mayCopy(master: Report): boolean;
+  /** Whether the node may begin to copy the shard's master now. */
+  mayCopy(shard: ShardView): boolean;
   /** Makes the node the master where the layout asks for that. */
-  reconcile(groupView: GroupView, server: ServerProcess): Note[];
+  reconcile(local: LocalView, server: ServerProcess): Note[];
 }
 
 export class ClusterController implements Controller {
@@ -46,33 +48,37 @@ export class ClusterController implements Controller {
     return this.server.view !== null;
   }
 
-  describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
-    const server = this.server.view?.shared ?? null;
-    this.hasData ||= server?.counts === true;
-    return { hasData: this.hasData, server, sentinel: null };
+  describe(): ControllerReport {
+    const view = this.server.view?.shared ?? null;
+    this.hasData ||= view?.isInSync === true;
+    return { hasData: this.hasData, view, sentinel: null };
   }
 
   heartbeat(): void {
     this.server.heartbeat();
   }
 
-  reconcile(groupView: GroupView): Condition {
+  reconcile(local: LocalView): Condition {
     const { server, context, conditions } = this;
-    const { own } = groupView;
+    const { groupView, own, shard } = local;
     const { layout } = groupView.group;
-    const placementNotes = this.placement.reconcile(groupView, server);
-    const shard = shardOf(layout, own.name);
-    const mates = shard?.members.flatMap((name) => groupView.reportOf(name) ?? []) ?? [];
+    const placementNotes = this.placement.reconcile(local, server);
+    // A server that is leaving its shard is like a spare.
+    const isMember = shard.members.includes(own.name);
     const { view } = server;
     const connected = new Set(view?.nodes.filter(({ isConnected }) => isConnected).map(({ id }) => id));
-    const strangers = groupView.others.filter(
-      (other) => other.server !== null && !connected.has(other.server.node?.id ?? ''),
+    const strangers = groupView.servers.filter(
+      (other) => other !== own && other.view !== null && !connected.has(other.view.node?.id ?? ''),
     );
-    const hasHolder = mates.some(({ hasData }) => hasData);
-    const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
-    const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
-    const isStuck = conditions.hasHeld('out', isOut, context.settings.downAfterMs + PEER_TIMEOUT_MS);
-    const isOnlyLoss = mates.filter(({ hasData }) => hasData).length + 1 >= (shard?.members.length ?? 0);
+    const holders = isMember ? shard.servers.filter(({ hasData }) => hasData) : [];
+    const hasHolder = holders.length > 0;
+    const isHeadless = hasHolder && shard.master?.hasData !== true;
+    const isStuck = conditions.hasHeld(
+      'out',
+      hasHolder && shard.isDown,
+      context.settings.downAfterMs + PEER_TIMEOUT_MS,
+    );
+    const isOnlyLoss = holders.length + 1 >= shard.members.length;
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
       context.serverFiles.hasNodesFile || (groupView.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
@@ -82,15 +88,14 @@ export class ClusterController implements Controller {
     }
     if (view !== null) {
       this.meet(strangers);
-      this.forgetGhosts(groupView, view);
-      if (layout !== null && shard !== undefined) this.takePlace(groupView, layout, shard, view);
+      this.forgetGhosts(local, view);
+      if (layout !== null && isMember) this.takePlace(local, layout, view);
     }
 
-    const isSpare = shard === undefined;
-    const works = view?.info.get('cluster_state') === 'ok' && (isSpare || view.shared.counts);
+    const works = view?.info.get('cluster_state') === 'ok' && (!isMember || view.shared.isInSync);
     const isAcknowledged = strangers.length === 0;
     const notes = [
-      ...(shard !== undefined && hasHolder ? outageNotes(groupView, shard.members) : []),
+      ...(hasHolder ? outageNotes(local) : []),
       ...(isStuck && !mayStart
         ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
@@ -100,7 +105,7 @@ export class ClusterController implements Controller {
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss({ own }: GroupView, callback: (refusal: string | null) => void): void {
+  acceptLoss({ own }: LocalView, callback: (refusal: string | null) => void): void {
     if (!own.hasData) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
     else this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], callback);
   }
@@ -114,12 +119,12 @@ export class ClusterController implements Controller {
     this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
   }
 
-  private meet(strangers: readonly Report[]): void {
-    for (const { name } of strangers) {
-      if (!this.isDue(`meet ${name}`)) continue;
-      const { host, port } = addressOf(name, 'clients');
+  private meet(strangers: readonly ServerReport[]): void {
+    for (const { name, shard } of strangers) {
+      if (!this.isDue(`meet ${serverName(name, shard?.number)}`)) continue;
+      const { host, port } = serverAddress(name, { list: this.context.settings.list, shard });
       const { network, platform } = this.context.machine;
-      const ports = this.context.settings.shardName === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
+      const ports = shard === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
       network.resolve(host, (error, first, _isLastKnown, all) => {
         // The node may listen on only one of its addresses, so the attempts differ.
         const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
@@ -129,10 +134,10 @@ export class ClusterController implements Controller {
   }
 
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
-  private forgetGhosts(groupView: GroupView, view: OwnServer): void {
+  private forgetGhosts({ groupView }: LocalView, view: OwnServer): void {
     const { nodes } = view;
     const isWhole = (): boolean =>
-      groupView.agreementOn(groupView.list)?.every(({ server }) => server !== null) === true;
+      groupView.expectedServers?.every((server) => server.view !== null) === true;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     const ghosts = nodes.filter(
       ({ id, slots, flags, isConnected }) =>
@@ -140,7 +145,7 @@ export class ClusterController implements Controller {
         slots.length === 0 &&
         !isConnected &&
         !flags.has('handshake') &&
-        !groupView.all.some(({ server }) => server?.node?.id === id),
+        !groupView.servers.some((server) => server.view?.node?.id === id),
     );
     // A FORGET of a dead master with slots would spread, and that shard would get no votes.
     if (
@@ -154,31 +159,32 @@ export class ClusterController implements Controller {
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
   }
 
-  private takePlace(groupView: GroupView, layout: Layout, shard: Shard, view: OwnServer): void {
+  private takePlace(local: LocalView, layout: Layout, view: OwnServer): void {
     const { nodes } = view;
     const { server, placement } = this;
-    const { own } = groupView;
+    const { groupView, own, shard } = local;
+    const voters = shard.members.map((name) => serverName(name, own.shard?.number));
     // A replica sends the desired membership in the handshake, so this comes before it follows a master.
-    const desired = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
+    const desired = ['durable-wish', voters.join(), 'durable-wish-version', String(layout.version)];
     server.ensure('membership', ['CONFIG', 'SET', ...desired]);
-    const index = layout.firstOwners.indexOf(own.id);
-    if (!placement.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
+    const index = layout.firstOwners.indexOf(serverId(groupView.own.id, own.shard));
+    if (!placement.wasPlaced && (hasSlots(own) || own.view?.isInSync === true)) {
       placement.notePlaced();
     } else if (!placement.wasPlaced && index >= 0) {
       const range = firstSlots(index, layout.firstOwners.length).map(String);
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
     }
-    if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(groupView, shard, nodes)) return;
-    const head = headOf(groupView, shard, nodes, knowsAllOwners(view));
-    const headId = head?.server?.node?.id;
+    if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(shard, nodes)) return;
+    const head = headOf(local, nodes, knowsAllOwners(view));
+    const headId = head?.view?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     if (head === own && ownMaster !== null && this.isDue('detach')) {
       // No failover replaces a master without slots, and a replica of another shard has to leave it.
       server.order(['CLUSTER', 'RESET', 'SOFT']);
     } else if (head !== null && head !== own && headId !== undefined && headId !== ownMaster) {
       const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
-      if (isKnown && placement.mayCopy(head) && this.isDue('replicate'))
+      if (isKnown && placement.mayCopy(shard) && this.isDue('replicate'))
         server.order(['CLUSTER', 'REPLICATE', headId]);
     }
   }

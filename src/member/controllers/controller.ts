@@ -2,10 +2,10 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { Report } from '../model/report.js';
+import type { Report, ServerReport } from '../model/report.js';
 import type { ConfigurationFacts } from '../components/configuration.js';
 import type { PartContext, ServerProcess } from '../components/server-process.js';
 import type { Witness } from './witness.js';
@@ -30,21 +30,23 @@ export interface Condition {
   readonly notes: readonly Note[];
 }
 
+export type ControllerReport = Pick<ServerReport, 'hasData' | 'view'> & Pick<Report, 'onlyJob' | 'sentinel'>;
+
 export interface Controller {
   /** Null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
-  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'>;
+  describe(): ControllerReport;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(): void;
   /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
-  followLeader?(groupView: GroupView): void;
+  followLeader?(local: LocalView): void;
   /** Starts the parts that do not run, and corrects their settings. */
-  reconcile(groupView: GroupView): Condition;
+  reconcile(local: LocalView): Condition;
   /** Makes this member's data the group's. The callback gets the reason against it, or null. */
-  acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void;
+  acceptLoss(local: LocalView, callback: (refusal: string | null) => void): void;
   /** Ends the server. A master hands over first. */
   stop(callback: () => void): void;
   /** Ends the rest, after the proxy has stopped. */

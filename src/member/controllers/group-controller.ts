@@ -15,15 +15,16 @@ import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { Report, ServerView } from '../model/report.js';
+import type { Report, ServerReport, ServerView } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
 import { outsideReplicasOf } from '../components/views.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import type { Vote } from '../sentinel-port/shown-group.js';
 import { RETRY_MS } from '../times.js';
-import type { Condition, Controller, ControllerContext } from './controller.js';
+import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
 
@@ -67,13 +68,13 @@ export class GroupController implements Controller {
     return this.server?.view !== null && this.port?.isListening === true;
   }
 
-  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'> {
-    const server = this.server?.view?.shared ?? null;
+  describe(): ControllerReport {
+    const view = this.server?.view?.shared ?? null;
     const sentinel = this.port?.view ?? null;
-    this.hasData ||= server !== null && (server.counts || server.term > 0);
+    this.hasData ||= view !== null && (view.isInSync || view.term > 0);
     const isEmptied =
-      server?.offset === 0 &&
-      server.wait?.voters.some(
+      view?.offset === 0 &&
+      view.wait?.voters.some(
         ({ name, state }) => name === this.context.settings.self && state === 'outdated',
       ) === true;
     return {
@@ -81,9 +82,9 @@ export class GroupController implements Controller {
         (this.hasData && !isEmptied) ||
         (this.formerCopy?.isRunning === true && this.formerCopy.view === null),
       onlyJob: this.onlyJob,
-      server: server && {
-        ...server,
-        counts: server.counts && !this.isPlainMasterAbsent,
+      view: view && {
+        ...view,
+        isInSync: view.isInSync && !this.isPlainMasterAbsent,
         outsideReplicas: this.outsideReplicas,
       },
       sentinel,
@@ -94,7 +95,7 @@ export class GroupController implements Controller {
     (this.server ?? this.formerCopy)?.heartbeat();
   }
 
-  followLeader(groupView: GroupView): void {
+  followLeader({ groupView, own }: LocalView): void {
     if (this.hasStopped) return;
     const { context } = this;
     const former = this.announcer?.current;
@@ -107,23 +108,18 @@ export class GroupController implements Controller {
     this.tellAnnouncements(groupView, announcer);
     const view = this.server?.view ?? undefined;
     this.outsideReplicas = view && outsideReplicasOf(view, [...groupView.contacts.keys()]);
-    const { server } = groupView.own;
     this.isPlainMasterAbsent =
-      server?.acknowledgements === 0 &&
-      server.master !== null &&
-      groupView.reportOf(server.master) === undefined;
+      own.view?.acknowledgements === 0 &&
+      own.view.master !== null &&
+      groupView.reportOf(own.view.master) === undefined;
   }
 
-  reconcile(groupView: GroupView): Condition {
-    const { own } = groupView;
-    const leader = groupView.shard.master;
-    const notes = [
-      ...this.startServer(groupView),
-      ...this.keepServer(groupView, leader),
-      ...plainGroupNotes(groupView),
-    ];
+  reconcile(local: LocalView): Condition {
+    const { groupView, own, shard } = local;
+    const leader = shard.master;
+    const notes = [...this.startServer(groupView), ...this.keepServer(local), ...plainGroupNotes(groupView)];
     this.keepFormerCopy(groupView, leader);
-    this.saveProgress(groupView);
+    this.saveProgress(local);
     this.port?.keepPasswords();
     this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
     const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
@@ -131,24 +127,24 @@ export class GroupController implements Controller {
     // A new witness can get its vote only when the master and its record have the new list.
     const isUnknown =
       leader !== null &&
-      (!leader.list.witnesses.includes(own.name) ||
-        leader.server?.committed?.list.includes(own.name) === false);
-    const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
+      (groupView.reportOf(leader.name)?.list.witnesses.includes(own.name) !== true ||
+        leader.view?.committed?.list.includes(own.name) === false);
+    const votes = this.witness?.isJoining !== true || leader?.view?.acknowledgements === 0 || isUnknown;
     const serves =
-      this.server === null ? votes : own.server?.counts === true && this.context.proxy()?.isReady === true;
+      this.server === null ? votes : own.view?.isInSync === true && this.context.proxy()?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
-      groupView.shard.isWritable &&
-      own.sentinel?.master === leader?.name &&
+      shard.isWritable &&
+      groupView.own.sentinel?.master === leader?.name &&
       !isRaisingAcknowledgements(groupView);
 
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void {
+  acceptLoss({ groupView, others }: LocalView, callback: (refusal: string | null) => void): void {
     const { server } = this;
     if (server === null) return callback('a witness has no data');
-    if (!server.isRunning && groupView.others.some(({ hasData }) => hasData))
+    if (!server.isRunning && others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
     server.order(
@@ -222,7 +218,7 @@ export class GroupController implements Controller {
   }
 
   /** The vote and the writes of that server count until the record has the witness in its place. It never leads meanwhile. */
-  private keepFormerCopy({ group, list }: GroupView, leader: Report | null): void {
+  private keepFormerCopy({ group, list }: GroupView, leader: ServerReport | null): void {
     const { formerCopy: server, context } = this;
     if (server === null) return;
     const { acknowledgements } = group.size;
@@ -240,13 +236,13 @@ export class GroupController implements Controller {
     keepLogins(server, 'server', context);
   }
 
-  private keepServer(groupView: GroupView, leader: Report | null): Note[] {
+  private keepServer(local: LocalView): Note[] {
     const { server, conditions } = this;
     const { settings } = this.context;
-    const { own, list } = groupView;
+    const { groupView, own, shard } = local;
     const { acknowledgements } = groupView.group.size;
-    const notes = outageNotes(groupView, dataMembers(list));
-    if (leader === own && isOnlyCopy(server?.view?.info))
+    const notes = outageNotes(local);
+    if (shard.master === own && isOnlyCopy(server?.view?.info))
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
 
@@ -266,24 +262,28 @@ export class GroupController implements Controller {
       conditions.isDue('busy', server.isBusy, RETRY_MS)
     )
       server.order(['SCRIPT', 'KILL']);
-    this.redirectPlainServer(own, leader);
+    this.redirectPlainServer(local);
     return notes;
   }
 
   /** Only the servers of a durable group find a new master by themselves. */
-  private redirectPlainServer({ name, server, sentinel }: Report, leader: Report | null): void {
-    const isNamed = leader !== null && leader.name !== name && leader.name === sentinel?.master;
-    const isAstray = isNamed && server?.term === 0 && server.master !== leader.name;
+  private redirectPlainServer({
+    groupView,
+    own: { name, view },
+    shard: { master: leader },
+  }: LocalView): void {
+    const isNamed = leader !== null && leader.name !== name && leader.name === groupView.own.sentinel?.master;
+    const isAstray = isNamed && view?.term === 0 && view.master !== leader.name;
     // A master may have taken over a moment ago, and be named next.
-    const isDue = this.conditions.isDue('astray', isAstray, server?.master === null ? RETRY_MS : 0);
+    const isDue = this.conditions.isDue('astray', isAstray, view?.master === null ? RETRY_MS : 0);
     if (!isAstray || !isDue) return;
     const { host, port } = addressOf(leader.name, 'server');
     this.server?.order(['REPLICAOF', host, String(port)]);
   }
 
-  private saveProgress(groupView: GroupView): void {
+  private saveProgress({ groupView, own }: LocalView): void {
     const { folder, log } = this.context;
-    const { own, group } = groupView;
+    const { group } = groupView;
     const size = nextSize(groupView, this.server?.view?.record ?? null);
     // Without durable mode the saved announcement decides who starts as the master.
     const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
@@ -291,7 +291,7 @@ export class GroupController implements Controller {
       folder.save({ group: { ...group, size } }, () =>
         log.notice(`Writes need ${size.acknowledgements} replicas.`),
       );
-    } else if (folder.state.isFounding && own.server?.counts === true && folder.hasLog) {
+    } else if (folder.state.isFounding && own.view?.isInSync === true && folder.hasLog) {
       folder.save({ isFounding: false }, () => undefined);
     }
   }

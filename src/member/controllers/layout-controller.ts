@@ -12,7 +12,7 @@ import {
   type NamedShard,
   type ShardedLayout,
 } from '../model/layout.js';
-import type { Group } from '../model/report.js';
+import { newestLayoutIn, type Group } from '../model/report.js';
 import { hasReached, type Schedule } from '../model/schedule.js';
 import type { OrderDone } from '../peers/protocol.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
@@ -39,12 +39,10 @@ export class LayoutController {
 
   /** Takes the newest committed layout of the others. Returns true if this member's own one is out of date. */
   adopt({ group, others }: GroupView): boolean {
-    const [newest] = others
-      .flatMap((other) => shardedLayoutOf(other.group) ?? [])
-      .filter(({ version }) => version > (group.layout?.version ?? 0))
-      .sort((a, b) => b.version - a.version);
-    if (newest !== undefined) this.commit(group, newest);
-    return newest !== undefined;
+    const newest = newestLayoutIn(others);
+    if (newest === null || newest.version <= (group.layout?.version ?? 0)) return false;
+    this.commit(group, newest);
+    return true;
   }
 
   /** Calls back when a committed layout has the change. */

@@ -3,11 +3,13 @@ import type { NodeView } from '../../client/cluster-nodes.js';
 import type { ServerProcess } from '../components/server-process.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
-import { isOwner, shouldTakeBack } from '../decisions/shard.js';
+import type { LocalView } from '../decisions/local-view.js';
+import { shouldTakeBack } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Layout, Shard } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
+import { hasSlots } from '../model/report.js';
 import { FAILBACK_DELAY_MS } from '../times.js';
 import type { NodePlacement } from './cluster-controller.js';
 import type { ControllerContext } from './controller.js';
@@ -31,7 +33,8 @@ export class ListedPlacement implements NodePlacement {
     return true;
   }
 
-  reconcile(groupView: GroupView, server: ServerProcess): Note[] {
+  reconcile(local: LocalView, server: ServerProcess): Note[] {
+    const { groupView } = local;
     const {
       own,
       list,
@@ -39,11 +42,11 @@ export class ListedPlacement implements NodePlacement {
     } = groupView;
     this.keepLayout(groupView, server.view?.nodes);
     const shard = shardOf(layout, own.name);
-    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(groupView, layout, shard);
+    const isUneven = shouldTakeBack(local);
     if (server.view !== null && this.conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS))
       this.takeShardBack(server);
     return [
-      ...this.rebalancingNotes(groupView, layout, shard),
+      ...this.rebalancingNotes(local, layout, shard),
       ...(isUneven ? [unevenSpreadNote(own.name)] : []),
       ...(shard === undefined && groupView.agreementOn(list) !== null
         ? [
@@ -83,17 +86,20 @@ export class ListedPlacement implements NodePlacement {
     server.order(['CLUSTER', 'FAILOVER']);
   }
 
-  private rebalancingNotes(groupView: GroupView, layout: Layout | null, shard: Shard | undefined): Note[] {
-    const { own } = groupView;
-    if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
+  private rebalancingNotes(
+    { groupView, own }: LocalView,
+    layout: Layout | null,
+    shard: Shard | undefined,
+  ): Note[] {
+    if (layout === null || shard === undefined || own.view?.isLeading !== true || !own.view.isInSync)
       return [];
-    const { list, name } = groupView.successors?.[0] ?? own;
+    const { list, name } = groupView.successors?.[0] ?? groupView.own;
     const command = `vedette group rebalance ${name}`;
     if (leavingShards(layout, list.names).includes(shard))
-      return isOwner(own)
+      return hasSlots(own)
         ? [{ ...waiting(`The shard of ${own.name} leaves the cluster.`, 'To move its slots away:'), command }]
         : [];
-    return isOwner(own)
+    return hasSlots(own)
       ? []
       : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
   }
@@ -102,7 +108,7 @@ export class ListedPlacement implements NodePlacement {
 /** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
 function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
   const isInShard = (name: MemberName): boolean => shard.members.includes(name);
-  const otherIds = groupView.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
+  const otherIds = groupView.servers.flatMap(({ name, view }) => (isInShard(name) ? [] : [view?.node?.id]));
   return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
 }
 

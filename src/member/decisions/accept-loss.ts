@@ -1,48 +1,36 @@
-/** The copy with which a group or a shard can go on after `accept-loss`, and the reasons against that order. Pure. */
-import { compareHistories } from '../../failover/durable/history.js';
-import type { Report } from '../model/report.js';
-import { shardOf } from './layout.js';
-import { masterReachedBy } from './group-view.js';
-import { historyOf } from './leadership.js';
+/** The reasons against `accept-loss`. Pure. */
+import { serverIn, type ServerReport } from '../model/report.js';
+import type { LocalView } from './local-view.js';
+import { bestCopy } from './shard-view.js';
 
-/** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
-export function bestCopy(holders: readonly Report[]): Report | null {
-  const longest = longestHistory(holders);
-  const itsMaster = holders.find(({ name, server }) => name === longest?.server?.master && server?.isLeading);
-  return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;
-}
-
-/**
- * Why accept-loss at a member would give up more than is lost; null if nothing shows that.
- * @param others also those that take no part yet, because a member that has just started answers before that
- */
-export function objectionToLoss(own: Report, others: readonly Report[]): string | null {
-  const shard = shardOf(own.group?.layout ?? null, own.name)?.members;
-  const isCopy = ({ name, group, server }: Report): boolean =>
-    group?.id === own.group?.id &&
-    (shard?.includes(name) ?? (own.list.names.includes(name) || server !== null));
-  const copies = [own, ...others.filter(isCopy)];
-  const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
-  if (master !== undefined)
-    return `the ${own.list.isCluster ? 'shard' : 'group'} is available, and ${master.name} is its master`;
-  for (const report of copies) {
-    const reached = masterReachedBy(report);
-    if (reached !== undefined && !copies.some(({ name }) => name === reached))
-      return `${report.name} still reaches the master ${reached}`;
+/** Why `accept-loss` at this server would give up more than is lost; null if nothing shows that. */
+export function objectionToLoss(local: LocalView): string | null {
+  const { groupView, own, shard } = local;
+  if (shard.isWritable)
+    return `the ${groupView.list.isCluster ? 'shard' : 'group'} is available, and ${shard.leader?.name} is its master`;
+  const copies = [...shard.servers, ...startingServers(local)].filter(
+    ({ name, view }) => name === own.name || shard.members.includes(name) || view !== null,
+  );
+  for (const server of copies) {
+    const reached = groupView.masterReachedBy(server);
+    if (reached !== null && !copies.some(({ name }) => name === reached))
+      return `${server.name} still reaches the master ${reached}`;
   }
   const holders = copies.filter(({ hasData }) => hasData);
-  const starting = holders.find((each) => each !== own && each.server === null && each.trouble === undefined);
+  const starting = holders.find((each) => each !== own && each.view === null && each.trouble === undefined);
   if (starting !== undefined)
     return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
   const best = bestCopy(holders) ?? own;
   return best === own ? null : `${best.name} has more of the data; name that member`;
 }
 
-/** Null if none of these members has a running server. */
-function longestHistory(reports: readonly Report[]): Report | null {
-  const servers = reports.flatMap((report) =>
-    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
+/** A member that has just started answers before it takes part in the group. */
+function startingServers({ groupView, own }: LocalView): ServerReport[] {
+  return [...groupView.contacts.values()].flatMap((contact) =>
+    contact.kind === 'answered' &&
+    contact.report.group?.id === groupView.group.id &&
+    groupView.reportOf(contact.report.name) === undefined
+      ? (serverIn(contact.report, own.shard) ?? [])
+      : [],
   );
-  servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
-  return servers.at(0)?.report ?? null;
 }

@@ -8,11 +8,14 @@ import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import type { Group, Report, Trouble } from '../model/report.js';
+import { serverIn, type Group, type Report, type Trouble } from '../model/report.js';
+import type { ShardView } from './shard-view.js';
 
 export interface AdmissionFacts {
   readonly own: Report;
   readonly group: Group;
+  /** The roles in a group that is no cluster. */
+  readonly shard: ShardView | null;
   readonly secret: string;
   /** The name in the folder. */
   readonly savedName: MemberName;
@@ -152,7 +155,7 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
   const others = workingListed(facts).filter(({ id }) => id !== own.id);
   const isNeeded =
     others.length < majorityOf(own.list.names.length) &&
-    others.some(({ server }) => server?.recorded?.includes(own.name));
+    others.some((other) => serverIn(other)?.view?.recorded?.includes(own.name));
   const isPreferred = (twin: Report): boolean =>
     twin.phase === 'running' &&
     !isNeeded &&
@@ -220,7 +223,7 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
   );
   const stranger =
     own.phase === 'running' || workingListed(facts).length > 0
-      ? strangers.find(({ name, server }) => name === own.sentinel?.master && server?.isLeading === true)
+      ? strangers.find(({ name }) => name === own.sentinel?.master && facts.shard?.isLeader(name) === true)
       : strangers.at(0);
   return stranger === undefined ? null : copyOf(own, `the running group of ${describeList(stranger.list)}`);
 }

@@ -6,7 +6,7 @@
  */
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Announcement, Report } from '../model/report.js';
-import type { Leader } from './leadership.js';
+import type { Leader } from './shard-view.js';
 
 /** The first one among equals. */
 export function newestOf(first: Announcement, others: readonly Announcement[]): Announcement {

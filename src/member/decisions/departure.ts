@@ -1,12 +1,11 @@
 /** Decides when a member leaves that the others do not list any more. It runs its parts until a committed record lacks it. Pure. */
 import { shardedLayoutOf } from '../model/layout.js';
 import type { MemberList, MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import { hasSlots, type Report } from '../model/report.js';
 import { sizeOf } from './group-size.js';
 import { shardOf } from './layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
-import { isOwner } from './shard.js';
 
 /** A master never takes its own vote away, so it hands over first. */
 export type DepartureStep = 'stay' | 'hand-over' | 'leave';
@@ -18,22 +17,20 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
   const sharded = shardedLayoutOf(group);
   // The layout has a member until its shards have committed records without it.
   if (sharded !== null)
-    return acceptorsOf(sharded).includes(own.name) || own.servers?.length !== 0 ? 'stay' : 'leave';
+    return acceptorsOf(sharded).includes(own.name) || own.servers.length > 0 ? 'stay' : 'leave';
   const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
   const copies = successors.filter(({ name }) =>
     list.isCluster ? hasPlace(name) : !list.witnesses.includes(name),
   );
-  if (
-    own.list.names.length === 1 ||
-    hasPlace(own.name) ||
-    copies.some(({ server }) => server?.counts !== true)
-  )
+  const isInSync = (name: MemberName): boolean => groupView.shardOf({ name })?.isInSync(name) === true;
+  if (own.list.names.length === 1 || hasPlace(own.name) || !copies.every(({ name }) => isInSync(name)))
     return 'stay';
-  // A single copy cannot elect itself, so a master whose hand-over has failed starts again and repeats it.
-  const mayLead = own.hasData && (own.server?.master ?? null) === null && group.size.acknowledgements > 0;
-  const lacksSuccessor = mayLead && copies.length === 1 && copies[0].server?.isLeading !== true;
+  const [server] = own.servers;
+  // A single copy cannot elect itself, so a master whose switchover has failed starts again and repeats it.
+  const mayLead = server.hasData && (server.view?.master ?? null) === null && group.size.acknowledgements > 0;
+  const lacksSuccessor = mayLead && copies.length === 1 && !groupView.shards[0].isLeader(copies[0].name);
   if (!lacksSuccessor && !mayHaveVote(groupView, list, own.name)) return 'leave';
-  return (list.isCluster ? isOwner(own) : own.server?.isLeading === true) ? 'hand-over' : 'stay';
+  return (list.isCluster ? hasSlots(server) : server.view?.isLeading === true) ? 'hand-over' : 'stay';
 }
 
 /** False if the master of this list, or of each shard, has a committed record without the member. One copy needs no votes. */

@@ -1,12 +1,11 @@
 /** How well each copy of a group or shard would do as the master, and when a weak master hands over. Pure. */
 import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
-import { dataMembers, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
 import { HARMFUL_DELAYS_MS } from '../times.js';
-import { shardOf } from './layout.js';
 import type { Links } from './links.js';
-import type { GroupView } from './group-view.js';
+import type { LocalView } from './local-view.js';
 
 /** A delay is clearly shorter than another one by this factor. Copies on one overloaded machine differ by less. */
 export const CLEAR_FACTOR = 4;
@@ -16,12 +15,6 @@ export type Copy = Pick<Report, 'name'> & Fitness;
 export interface HandOver {
   readonly successor: MemberName;
   readonly weakness: Exclude<Weakness, 'link' | 'clock'>;
-}
-
-/** The other members that have the same data. */
-export function matesOf({ own, list, group }: GroupView): MemberName[] {
-  const names = list.isCluster ? (shardOf(group.layout, own.name)?.members ?? []) : dataMembers(list);
-  return names.filter((name) => name !== own.name);
 }
 
 export function weaknessesOf({ delaysMs }: Fitness, all: readonly Fitness[]): Weakness[] {
@@ -78,7 +71,7 @@ export function rankSuccessors(master: MemberName, copies: readonly Copy[], link
 }
 
 /** Whether this member's links or its clock speak against making it the master without need. */
-export function isFaulty({ own, links }: GroupView): boolean {
+export function isFaulty({ own, links }: LocalView): boolean {
   return links.isSuspect(own.name) || (own.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock;
 }
 
@@ -100,10 +93,10 @@ function comparePreferences(a: Fitness, b: Fitness): number {
 export function isWorthNote(
   weakness: Weakness,
   own: Copy,
-  mates: readonly Copy[],
+  peers: readonly Copy[],
   isMaster: boolean,
 ): boolean {
-  return weakness !== 'distance' || isMaster || !mates.some((mate) => comparePreferences(mate, own) < 0);
+  return weakness !== 'distance' || isMaster || !peers.some((peer) => comparePreferences(peer, own) < 0);
 }
 
 export function weaknessNote(

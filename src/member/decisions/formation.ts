@@ -10,7 +10,7 @@ import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/layout.js';
 import { dataMembers, describeList, isSharded, majorityOf, type MemberName } from '../model/member-list.js';
 import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
-import type { Group, Report } from '../model/report.js';
+import { hasData, type Group, type Report } from '../model/report.js';
 
 export type Formation =
   | { readonly kind: 'wait'; readonly notes: readonly Note[] }
@@ -37,11 +37,11 @@ export function decideFormation(
   const sorted = dataMembers(list)
     .sort()
     .map((name) => reportOf(contacts, name) ?? own);
-  const withData = sorted.filter(({ hasData }) => hasData);
+  const withData = sorted.filter(hasData);
   if (withData.length > 1) {
     const names = withData.map(({ name }) => name).join(' and ');
     const reason = `${names} all have existing data. Keep the data of one member, and empty the other data directories.`;
-    return own.hasData
+    return hasData(own)
       ? { kind: 'conflict', reason }
       : { kind: 'wait', notes: [{ kind: 'problem', text: reason }] };
   }
@@ -78,7 +78,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   const { name, list } = best.report;
   if (list.isCluster !== own.list.isCluster || (shardedLayoutOf(best.group) !== null) !== isSharded(own.list))
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
-  if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
+  if (!hasData(own)) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
   const reason = `${name} already belongs to a group, whose data would replace this member's. To join it, empty this member's data directory. If this member has only lost its member/ subdirectory, restore that instead, because it may have the group's last writes.`;
   return { kind: 'conflict', reason };
 }

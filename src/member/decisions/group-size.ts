@@ -6,8 +6,9 @@
 import type { GroupRecord } from '../../failover/durable/group-record.js';
 import { dataMembers, majorityOf, votingWitness, type MemberList } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import type { Group, GroupSize, Report } from '../model/report.js';
+import type { Group, GroupSize, ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
+import type { ShardView } from './shard-view.js';
 
 export function sizeOf(list: MemberList): GroupSize {
   const copies = dataMembers(list).length;
@@ -53,49 +54,47 @@ export function nextSize(groupView: GroupView, record: GroupRecord | null): Grou
   };
 }
 
-/** Whether the members are about to keep more copies of a write. Until they do, the group has not the promise of its list. */
+/** Whether the members are about to keep more copies of a write. Until they do, the group lacks the guarantee of its list. */
 export function isRaisingAcknowledgements(groupView: GroupView): boolean {
   const wanted = sizeOf(groupView.list).acknowledgements;
+  const [shard] = groupView.shards;
   const servers = agreedServers(groupView) ?? [];
   return (
-    canRaiseTo(wanted, servers) && servers.some(({ server }) => (server?.acknowledgements ?? 0) < wanted)
+    canRaiseTo(wanted, shard, servers) && servers.some(({ view }) => (view?.acknowledgements ?? 0) < wanted)
   );
 }
 
 function maySwitchMode(groupView: GroupView): boolean {
   const { own, list } = groupView;
+  const [shard] = groupView.shards;
   const wanted = sizeOf(list).acknowledgements;
   const servers = agreedServers(groupView);
   if (servers === null) return false;
-  const isMaster = own.server?.isLeading === true;
+  const isMaster = shard.viewOf(own.name)?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
   // Without that mode the named master starts as the master, so this one must be named before it writes alone.
   if (wanted === 0)
     return (
       (isMaster && own.sentinel?.master === own.name) ||
-      servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
+      servers.some(({ name, view }) => shard.isLeader(name) && view?.acknowledgements === 0)
     );
   return (
-    canRaiseTo(wanted, servers) &&
-    (!isMaster || servers.every((report) => report === own || report.server?.acknowledgements === wanted))
+    canRaiseTo(wanted, shard, servers) &&
+    (!isMaster || servers.every(({ name, view }) => name === own.name || view?.acknowledgements === wanted))
   );
 }
 
-/** The reports of the members with data; null unless all members run with this list. */
-function agreedServers(groupView: GroupView): Report[] | null {
-  const { list } = groupView;
-  const agreed = groupView.agreementOn(list);
-  if (agreed === null) return null;
-  return agreed.filter(({ name }) => !list.witnesses.includes(name));
+/** The servers with data; null unless all members run with this list. */
+function agreedServers({ list, expectedServers }: GroupView): ServerReport[] | null {
+  return expectedServers?.filter(({ name }) => !list.witnesses.includes(name)) ?? null;
 }
 
-function canRaiseTo(wanted: number, servers: readonly Report[]): boolean {
-  const followsPlainMaster = ({ server }: Report): boolean =>
-    servers.some((other) => other.name === server?.master && other.server?.acknowledgements === 0);
-  // A replica that is durable already cannot count before its master is.
+function canRaiseTo(wanted: number, shard: ShardView, servers: readonly ServerReport[]): boolean {
+  const followsPlainMaster = ({ view }: ServerReport): boolean =>
+    servers.some((other) => other.name === view?.master && other.view?.acknowledgements === 0);
+  // A replica that is durable already cannot be in sync before its master is durable.
   return servers.every(
-    (report) =>
-      report.server?.counts === true ||
-      (report.server?.acknowledgements === wanted && followsPlainMaster(report)),
+    (server) =>
+      shard.isInSync(server.name) || (server.view?.acknowledgements === wanted && followsPlainMaster(server)),
   );
 }

@@ -1,86 +1,92 @@
-/** The group view: leader, term, voters and health, as a pure function of the members' latest reports. All other decisions read it. */
+/** The group view: the members, the shards and their health, as a pure function of the members' latest reports. All other decisions read it. */
 import { invariant } from '../../failover/durable/invariant.js';
-import type { Contacts } from '../model/contact.js';
-import { hostsOf, shardedLayoutOf, type Layout } from '../model/layout.js';
-import {
-  describeList,
-  isSharded,
-  majorityOf,
-  type MemberList,
-  type MemberName,
-} from '../model/member-list.js';
-import type { Group, Report } from '../model/report.js';
-import { reportForShard } from '../model/server-reports.js';
+import type { Contact, Contacts } from '../model/contact.js';
+import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/layout.js';
+import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import { serverIn, type Group, type Report, type ServerReport } from '../model/report.js';
 import { announcementsIn, newestOf } from './announcement.js';
-import { shardViewOf, type ShardView } from './leadership.js';
-import { Links } from './links.js';
-
-/** The master that a replica follows, or that a witness hears; undefined if there is none. */
-export function masterReachedBy({ name, list, server, sentinel }: Report): MemberName | undefined {
-  if (list.witnesses.includes(name)) return sentinel?.servers.find((each) => each === sentinel.master);
-  return server?.counts === true ? (server.master ?? undefined) : undefined;
-}
+import { ShardView } from './shard-view.js';
 
 /** `healthy`: every shard is writable, and all listed members agree on the list and are ready. `unavailable`: a shard is not writable. */
 export type Health = 'healthy' | 'degraded' | 'unavailable';
 
-const NO_SHARD = shardViewOf([], [], null);
-
 export class GroupView {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];
+  readonly all: readonly Report[];
   readonly list: MemberList;
   /** Whether each listed member has been asked at least once. */
   readonly hasAskedAll: boolean;
-  readonly all: readonly Report[];
   /** The master of the newest announcement to Sentinel clients. It has no meaning in a cluster. */
   readonly announcedMaster: MemberName;
+  /** In the order of the layout. A group has one. */
   readonly shards: readonly ShardView[];
-  /** The group, or this member's shard. It has no members for a cluster's spare, and for a whole member with `--shards` (server-views.ts). */
-  readonly shard: ShardView;
+  /** Those of all shards, and the spares of a `--cluster`. */
+  readonly servers: readonly ServerReport[];
   readonly health: Health;
 
   private readonly reports: ReadonlyMap<MemberName, Report>;
 
-  /** @param sibling a view of the same reports, whose results are used again */
   constructor(
     readonly own: Report,
     readonly group: Group,
     readonly contacts: Contacts,
-    sibling?: GroupView,
   ) {
     this.list = own.list;
-    this.others = (sibling?.all ?? fellowsIn(contacts, group)).filter((report) => report !== own);
-    this.hasAskedAll =
-      sibling?.hasAskedAll ??
-      own.list.names.every(
-        (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
-      );
+    this.others = participantsIn(contacts, group).filter(({ name }) => name !== own.name);
+    this.hasAskedAll = own.list.names.every(
+      (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
+    );
     const all = (this.all = [own, ...this.others]);
-    this.reports = sibling?.reports ?? new Map(all.map((report) => [report.name, report]));
+    this.reports = new Map(all.map((report) => [report.name, report]));
     const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
-    this.announcedMaster =
-      sibling?.announcedMaster ?? newestOf(announcement, announcementsIn(this.others)).master;
-    if (group.layout === null) {
-      // While the list changes, the leader may be missing in it.
-      this.shard = shardViewOf(this.list.names, all, this.announcedMaster);
-      this.shards = [this.shard];
+    this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
+    const named = shardedLayoutOf(group)?.shards;
+    if (named === undefined) {
+      this.servers = all.flatMap(({ servers }) => servers);
+      // While the list of a group changes, its leader may be missing in it.
+      this.shards = group.layout?.shards.map((shard) => this.viewOf(shard)) ?? [
+        new ShardView(this.list.names, this.servers, this.announcedMaster),
+      ];
     } else {
-      this.shards = sibling?.shards ?? this.shardsIn(group.layout);
-      const shard = this.shards.find(({ members }) => members.includes(own.name));
-      this.shard = shard === undefined || isSharded(this.list) ? NO_SHARD : shard;
+      this.shards = named.map((shard) => this.viewOf(shard, shard));
+      this.servers = this.shards.flatMap(({ servers }) => servers);
     }
-    this.health = sibling?.health ?? this.judgeHealth();
-    if (sibling === undefined) checkInvariants(this);
+    this.health = this.judgeHealth();
+    checkInvariants(this);
   }
 
-  /** The network within {@link shard}. */
-  get links(): Links {
-    return new Links(this.shard.members, (name) => this.reportOf(name));
+  /** The view of a tool that has asked the members. It has the list of the first report, and the newest layout. Null before the formation. */
+  static of(reports: readonly Report[]): GroupView | null {
+    const own = reports.find(({ group }) => group !== null);
+    const [group] = reports
+      .flatMap((report) => report.group ?? [])
+      .filter(({ id }) => id === own?.group?.id)
+      .sort((a, b) => (b.layout?.version ?? 0) - (a.layout?.version ?? 0));
+    if (own === undefined) return null;
+    const contacts = new Map<MemberName, Contact>(
+      own.list.names.map((name) => [name, { kind: 'absent', reason: 'it does not answer', round: 0 }]),
+    );
+    for (const report of reports)
+      contacts.set(report.name, { kind: 'answered', report, secret: null, round: 0 });
+    return new GroupView(own, group, contacts);
   }
 
   reportOf(name: MemberName): Report | undefined {
     return this.reports.get(name);
+  }
+
+  /** Undefined for a spare, and for a server that the layout no longer has. */
+  shardOf({ name, shard: id }: Pick<ServerReport, 'name' | 'shard'>): ShardView | undefined {
+    if (this.group.layout === null) return this.shards[0];
+    return this.shards.find(
+      ({ members, named }) => isSameShard(named, id) && (named ? hostsOf(named) : members).includes(name),
+    );
+  }
+
+  /** A member of a `--cluster` may still lead after it has lost its place in the layout. No shard has a later claim then. */
+  isLeader(server: ServerReport): boolean {
+    return this.shardOf(server)?.isLeader(server.name) ?? server.view?.isLeading === true;
   }
 
   /** The reports of a list's members, if they all run with that list; null otherwise. */
@@ -95,9 +101,26 @@ export class GroupView {
     return isAgreed && reports.length === list.names.length ? reports : null;
   }
 
+  /** The servers that should run; null unless all their members do. With `--shards` the layout names them, and otherwise an agreed list. */
+  get expectedServers(): ServerReport[] | null {
+    if (shardedLayoutOf(this.group) === null)
+      return this.agreementOn(this.list)?.flatMap(({ servers }) => servers) ?? null;
+    const servers = this.shards.flatMap((shard) => shard.members.map((name) => shard.serverOf(name)));
+    const runs = (server: ServerReport | undefined): server is ServerReport =>
+      server !== undefined && this.reportOf(server.name)?.phase === 'running';
+    return servers.every(runs) ? servers : null;
+  }
+
+  /** Whether all servers are ready and stay, so that a change of the master disturbs no other procedure. */
+  get isSteady(): boolean {
+    const stays = ({ name, isReady }: ServerReport): boolean =>
+      isReady && this.reportOf(name)?.isLeaving !== true;
+    return this.expectedServers?.every(stays) === true;
+  }
+
   /** The reports of the members of a list without this one, if they all agree on it. */
   get successors(): Report[] | null {
-    // One member's list of only itself may be a slip, which must not end a group that works without that member.
+    // One member's list of only itself may be a mistake, which must not end a group that works without that member.
     const isConfirmable = ({ names }: MemberList): boolean => names.length > 1 || this.list.names.length <= 2;
     const lists = this.others
       .map(({ list }) => list)
@@ -110,27 +133,19 @@ export class GroupView {
     return names.filter((name) => this.reportOf(name) !== undefined).length >= majorityOf(names.length);
   }
 
-  /** Whether all listed members have been asked, and no server counts. */
-  get isLeaderless(): boolean {
-    return this.hasAskedAll && this.all.every((report) => report.server?.counts !== true);
+  /** The master with which a replica is in sync, or that a witness hears; null if there is none. */
+  masterReachedBy(server: ServerReport): MemberName | null {
+    const { list, sentinel } = this.reportOf(server.name) ?? {};
+    if (list?.witnesses.includes(server.name) === true)
+      return sentinel?.servers.find((each) => each === sentinel.master) ?? null;
+    return this.shardOf(server)?.masterFollowedBy(server.name) ?? null;
   }
 
-  /** Whether this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
-  get isApartFromMaster(): boolean {
-    const { server: own } = this.own;
-    return (
-      own?.lostMaster !== undefined && this.others.some((other) => masterReachedBy(other) === own.master)
-    );
-  }
-
-  /** Whether another member writes as the only copy, so that this member's copy is stale. */
-  get isLeftOut(): boolean {
-    const { server } = this.own;
-    return this.others.some(
-      (other) =>
-        other.typedNotes?.some(({ kind }) => kind === 'only-copy') === true &&
-        (other.server?.term ?? 0) >= (server?.term ?? Infinity),
-    );
+  /** Whether a server of this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
+  isApartFromMaster(own: ServerReport): boolean {
+    const { lostMaster, master = null } = own.view ?? {};
+    if (lostMaster === undefined || master === null) return false;
+    return this.shardOf(own)?.servers.some((other) => this.masterReachedBy(other) === master) === true;
   }
 
   /** Whether most of the other listed members belong to another group. */
@@ -145,20 +160,13 @@ export class GroupView {
     return this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true ? 'healthy' : 'degraded';
   }
 
-  private shardsIn(layout: Layout): ShardView[] {
-    const named = isSharded(this.list) ? shardedLayoutOf(this.group)?.shards : undefined;
-    return layout.shards.map((shard, index) => {
-      const reports = hostsOf(shard).flatMap((name) => this.reportOf(name) ?? []);
-      return shardViewOf(
-        shard.members,
-        named ? reports.map((report) => reportForShard(report, named[index])) : reports,
-        null,
-      );
-    });
+  private viewOf(shard: Shard, named?: NamedShard): ShardView {
+    const servers = hostsOf(shard).flatMap((name) => serverIn(this.reportOf(name), named) ?? []);
+    return new ShardView(shard.members, servers, null, named);
   }
 }
 
-function fellowsIn(contacts: Contacts, group: Group): Report[] {
+function participantsIn(contacts: Contacts, group: Group): Report[] {
   const reports: Report[] = [];
   for (const contact of contacts.values())
     if (
@@ -172,20 +180,16 @@ function fellowsIn(contacts: Contacts, group: Group): Report[] {
 
 /** These hold for any reports, so a peer cannot break them. */
 function checkInvariants(view: GroupView): void {
-  const { all, shards, group } = view;
+  const { all, shards } = view;
   invariant(new Set(all.map(({ name }) => name)).size === all.length, 'a view has one report of a member');
-  for (const [index, { leader, master, voters, isWritable }] of shards.entries()) {
+  for (const { leader, master, voters, isWritable } of shards) {
     invariant(
       master !== null || (voters === null && !isWritable),
       'only a master has voters or takes writes',
     );
     if (master === null) continue;
-    invariant(master.server?.isLeading === true, 'a master confirms its role');
-    invariant(master.name === leader?.name && master.server.term === leader.term, 'the master is the leader');
-    invariant(
-      group.layout === null || hostsOf(group.layout.shards[index]).includes(master.name),
-      'a master belongs to its shard',
-    );
+    invariant(master.view?.isLeading === true, 'a master confirms its role');
+    invariant(master.name === leader?.name && master.view.term === leader.term, 'the master is the leader');
   }
   invariant(view.health !== 'healthy' || view.hasMajority, 'a healthy group has a majority');
 }

@@ -5,7 +5,7 @@
  */
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { LinkReport, Report } from '../model/report.js';
+import type { LinkReport, ServerReport } from '../model/report.js';
 import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../times.js';
 
 /** Fewer stalls may be a single incident. */
@@ -18,7 +18,7 @@ const ADVICE = 'Check the interfaces, the firewalls and the MTU on that path.';
 export class Links {
   constructor(
     private readonly voters: readonly MemberName[],
-    private readonly reportOf: (name: MemberName) => Pick<Report, 'fitness' | 'server'> | undefined,
+    private readonly serverOf: (name: MemberName) => Pick<ServerReport, 'fitness' | 'view'> | undefined,
   ) {}
 
   /** The delay that a majority measures on its way to this server; 0 if it is harmless. */
@@ -45,7 +45,7 @@ export class Links {
     const limitMs = this.inboundDelayMs(master) / CLEAR_LINK_FACTOR;
     const isSound = (from: MemberName, to: MemberName): boolean => {
       const { state = 'up', delayMs = 0 } = this.link(from, to) ?? {};
-      return this.reportOf(from)?.fitness?.links !== undefined && state === 'up' && delayMs <= limitMs;
+      return this.serverOf(from)?.fitness?.links !== undefined && state === 'up' && delayMs <= limitMs;
     };
     const quorum = this.voters.filter(
       (each) => each !== master && isSound(each, candidate) && isSound(candidate, each),
@@ -71,12 +71,12 @@ export class Links {
   }
 
   private link(from: MemberName, to: MemberName): LinkReport | undefined {
-    return this.reportOf(from)?.fitness?.links?.find(({ name }) => name === to);
+    return this.serverOf(from)?.fitness?.links?.find(({ name }) => name === to);
   }
 
   private faultMs(from: MemberName, to: MemberName): number {
     const link = this.link(from, to);
-    return link?.state === 'down' && !this.reportOf(to)?.server ? 0 : harmOf(link);
+    return link?.state === 'down' && !this.serverOf(to)?.view ? 0 : harmOf(link);
   }
 
   /** The greatest value that a majority of the voters reaches without this member. */

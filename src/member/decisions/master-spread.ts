@@ -1,45 +1,37 @@
 /** When a member with `--shards` makes its replica the master of a shard. Pure. */
 import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { ServerReport } from '../model/report.js';
 import { isFaulty, weaknessesOf } from './fitness.js';
 import type { GroupView } from './group-view.js';
 import { zonesIn } from './layout.js';
-import { isOwner, isSteady } from './shard.js';
+import type { LocalView } from './local-view.js';
 
 /** `drain`: the master's machine gives the shard up. `spread`: the masters are uneven, and this is the preferred one. */
 export type SwitchoverReason = 'drain' | 'spread';
 
-/** @param groupView that of the server (server-views.ts) */
-export function switchoverReason(groupView: GroupView): SwitchoverReason | null {
-  const {
-    own,
-    shard: { master },
-  } = groupView;
+export function switchoverReason(local: LocalView): SwitchoverReason | null {
+  const { groupView, own, shard } = local;
+  const { master, named } = shard;
   const layout = shardedLayoutOf(groupView.group);
-  const shard = layout?.shards.find(({ members }) => members.includes(own.name));
-  if (layout === null || shard === undefined || master === null || master === own || !isOwner(master))
+  if (layout === null || named === undefined || master === null || master === own || shard.slotCount === 0)
     return null;
-  const mayLead = (name: MemberName): boolean => {
-    const report = groupView.reportOf(name);
-    return (
-      shard.members.includes(name) &&
-      report?.server?.counts === true &&
-      report.phase === 'running' &&
-      report.fitness?.priority !== 0
-    );
-  };
-  if (master.name === shard.leaving)
-    return [...shard.target, ...shard.members].find(mayLead) === own.name ? 'drain' : null;
+  const mayLead = (name: MemberName): boolean =>
+    named.members.includes(name) &&
+    shard.isInSync(name) &&
+    groupView.reportOf(name)?.phase === 'running' &&
+    shard.serverOf(name)?.fitness?.priority !== 0;
+  if (master.name === named.leaving)
+    return [...named.target, ...named.members].find(mayLead) === own.name ? 'drain' : null;
   // A switchover would abort a slot move.
-  if (layout.isChanging || !isPlaced(shard) || shard.members[0] !== own.name || !mayLead(own.name))
+  if (layout.isChanging || !isPlaced(named) || named.members[0] !== own.name || !mayLead(own.name))
     return null;
-  return isSteady(groupView) && isAsFit(groupView, master) && isUneven(groupView, layout) ? 'spread' : null;
+  return groupView.isSteady && isAsFit(local, master) && isUneven(groupView, layout) ? 'spread' : null;
 }
 
-function isAsFit(groupView: GroupView, { fitness: master }: Report): boolean {
-  const { fitness: own } = groupView.own;
-  if (own === undefined || master === undefined || isFaulty(groupView)) return false;
+function isAsFit(local: LocalView, { fitness: master }: ServerReport): boolean {
+  const { fitness: own } = local.own;
+  if (own === undefined || master === undefined || isFaulty(local)) return false;
   const tolerated = weaknessesOf(master, [own, master]);
   return (
     own.yieldedFor === undefined &&
@@ -52,8 +44,7 @@ function isAsFit(groupView: GroupView, { fitness: master }: Report): boolean {
 function isUneven(groupView: GroupView, layout: ShardedLayout): boolean {
   const preferred = layout.shards.map(({ members }) => members[0]);
   const present = groupView.shards.map(({ master }, index) => master?.name ?? preferred[index]);
-  // The servers of a machine have the run id of their member.
-  const machineOf = (name: MemberName): string => groupView.reportOf(name)?.runId ?? name;
+  const machineOf = (name: MemberName): string => name;
   return [machineOf, zonesIn(groupView.all)].some(
     (placeOf) => crowding(present.map(placeOf)) > crowding(preferred.map(placeOf)),
   );

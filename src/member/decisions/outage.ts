@@ -8,62 +8,54 @@ import type { WaitReason } from '../../failover/durable/wait.js';
 import { OUTDATED_ADVICE, outdatedTitle } from '../../operations/monitoring/model/only-copy.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Loss, Note } from '../model/note-kinds.js';
-import type { AwaitedMember, Report, ServerWait } from '../model/report.js';
-import { bestCopy } from './accept-loss.js';
-import type { GroupView } from './group-view.js';
+import type { AwaitedMember, ServerReport, ServerWait } from '../model/report.js';
+import type { LocalView } from './local-view.js';
+import { bestCopy } from './shard-view.js';
 
-/** @param copies the members with data in the list or the shard */
-export function outageNotes(groupView: GroupView, copies: readonly MemberName[]): Note[] {
-  // While the list changes, members that it lacks may have the data.
-  const mates = groupView.all.filter(
-    ({ name, server }) => copies.includes(name) || (!groupView.list.isCluster && server !== null),
-  );
-  if (!groupView.hasAskedAll || mates.some(({ server }) => server?.counts === true)) return [];
-  const holders = mates.filter(({ hasData }) => hasData);
-  const voters = holders.filter(({ server }) => server?.wait?.reason !== 'no-vote');
-  // The server with the longest history has the best chance, so its obstacle is that of the group.
-  const speaker = bestCopy(voters.filter(({ server }) => server?.wait !== undefined));
-  const told =
-    voters.length === 0
-      ? waitForAnyVoter(groupView, copies)
-      : (speaker?.server?.wait ?? waitForPlainMaster(voters));
-  if (told === undefined) return [];
-  const wait = told.reason === 'masters' ? withUnaskedCopies(told, groupView, copies) : told;
+export function outageNotes(local: LocalView): Note[] {
+  const { groupView, shard, dataMembers } = local;
+  if (!groupView.hasAskedAll || !shard.isDown) return [];
+  // While the members change, servers that are leaving may have the data.
+  const servers = shard.servers.filter(({ name, view }) => dataMembers.includes(name) || view !== null);
+  const holders = servers.filter(({ hasData }) => hasData);
+  const voters = holders.filter(({ view }) => view?.wait?.reason !== 'no-vote');
+  // The server with the longest history has the best chance, so its reason is that of the group.
+  const speaker = bestCopy(voters.filter(({ view }) => view?.wait !== undefined));
+  const reported =
+    voters.length === 0 ? waitForAnyVoter(local) : (speaker?.view?.wait ?? waitForPlainMaster(voters));
+  if (reported === undefined) return [];
+  const wait = reported.reason === 'masters' ? withUnaskedCopies(reported, local) : reported;
   // A member that is starting, or has corrupt files, may have later writes.
   const areCopiesKnown =
-    holders.every(({ server }) => server !== null) && mates.every(({ trouble }) => trouble === undefined);
-  const loss = areCopiesKnown ? lossIn(wait, groupView, bestCopy(holders)?.name ?? null) : null;
-  if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), copies)];
+    holders.every(({ view }) => view !== null) && servers.every(({ trouble }) => trouble === undefined);
+  const loss = areCopiesKnown ? lossIn(wait, local, bestCopy(holders)?.name ?? null) : null;
+  if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), dataMembers)];
   return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
 }
 
 /** Without durable mode there is no election, so the replicas wait for their master. */
-function waitForPlainMaster(holders: readonly Report[]): ServerWait | undefined {
-  const name = holders.find(({ server }) => server?.acknowledgements === 0)?.server?.master ?? null;
+function waitForPlainMaster(holders: readonly ServerReport[]): ServerWait | undefined {
+  const name = holders.find(({ view }) => view?.acknowledgements === 0)?.view?.master ?? null;
   if (name === null) return undefined;
   return { reason: 'votes', voters: [{ name, state: 'silent' }], needsVoters: true };
 }
 
 /** No server that answers has a record, so none can name the voters. */
-function waitForAnyVoter(groupView: GroupView, copies: readonly MemberName[]): ServerWait {
-  const voters = copies.map((name): AwaitedMember => {
+function waitForAnyVoter({ shard, dataMembers }: LocalView): ServerWait {
+  const voters = dataMembers.map((name): AwaitedMember => {
     return {
       name,
-      state: groupView.reportOf(name)?.server?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
+      state: shard.viewOf(name)?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
     };
   });
   return { reason: 'votes', voters, needsVoters: true };
 }
 
 /** A replica that lacks masters does not ask its shard. A second copy may be gone, and then `accept-loss` can cost writes. */
-function withUnaskedCopies(
-  wait: ServerWait,
-  groupView: GroupView,
-  copies: readonly MemberName[],
-): ServerWait {
-  const gone = copies.filter((name) => groupView.reportOf(name)?.hasData !== true);
+function withUnaskedCopies(wait: ServerWait, { shard, dataMembers }: LocalView): ServerWait {
+  const gone = dataMembers.filter((name) => shard.serverOf(name)?.hasData !== true);
   const voters = [...new Set([...namesOf(wait.voters), ...gone])].map((name): AwaitedMember => {
-    return { name, state: gone.includes(name) && groupView.reportOf(name)?.server ? 'replaced' : 'silent' };
+    return { name, state: gone.includes(name) && shard.viewOf(name) ? 'replaced' : 'silent' };
   });
   return { ...wait, voters, reason: gone.length > 1 ? 'votes' : 'masters' };
 }
@@ -71,19 +63,20 @@ function withUnaskedCopies(
 /** Null unless the servers cannot go on without these voters, and each of them is silent or has lost its files. */
 function lossIn(
   { reason, voters, needsVoters }: ServerWait,
-  groupView: GroupView,
+  { groupView, shard }: LocalView,
   best: MemberName | null,
 ): Loss | null {
   const fateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
     const report = groupView.reportOf(name);
-    const isEmpty = report?.hasData === false && !report.list.witnesses.includes(name);
+    const server = shard.serverOf(name);
+    const isEmpty = server?.hasData === false && report?.list.witnesses.includes(name) === false;
     if (state === 'returning') return 'running';
     if (state !== 'silent') return isEmpty ? 'empty' : state === 'outdated' ? state : 'newcomers';
     if (report === undefined) return 'silent';
     // A member with a new disk and a new job never answers at the port of its former vote.
     if (report.onlyJob === (isWitness === true ? 'copy' : 'witness')) return isEmpty ? 'empty' : 'newcomers';
     // A new member also has no data while its server is slow to answer.
-    const isHeldBack = report.typedNotes?.some(({ holdsServerBack }) => holdsServerBack) === true;
+    const isHeldBack = server?.typedNotes?.some(({ holdsServerBack }) => holdsServerBack) === true;
     return isEmpty && isHeldBack ? 'empty' : 'running';
   };
   const [running, empty, newcomers, outdated, silent] = [
@@ -118,9 +111,9 @@ function reasonOfLoss(wait: ServerWait, { best }: Loss): string {
 }
 
 /** @param voters those that answer; one of them may say why its vote is missing */
-function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly Report[]): string {
+function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly ServerReport[]): string {
   const saying = (reason: WaitReason): MemberName[] =>
-    namesOf(voters.filter(({ server }) => server?.wait?.reason === reason));
+    namesOf(voters.filter(({ view }) => view?.wait?.reason === reason));
   const awaited = namesOf(wait.voters).join(', ');
   if (wait.reason === 'copies') return `The group waits, because the last writes may be only at ${awaited}.`;
   if (wait.reason === 'masters') return `Too few masters are left to elect ${speaker}.`;

@@ -1,8 +1,8 @@
 /** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
-import { dataMembers, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
-import { shardOf } from './layout.js';
+import type { MemberName } from '../model/member-list.js';
+import type { ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
+import type { ShardView } from './shard-view.js';
 
 export interface DamagedCopy {
   /** The last term that this member's server has promised; null if that is lost too. */
@@ -16,18 +16,17 @@ export interface DamagedCopy {
 /** Whether other members have all that the damaged files may have. */
 export function isCopySpare(
   groupView: GroupView,
+  shard: ShardView,
   { promisedTerm, keepsVote, isLasting }: DamagedCopy,
 ): boolean {
   const { list, group } = groupView;
-  const names = otherCopies(groupView);
-  const holders = names
-    .flatMap((name) => groupView.reportOf(name) ?? [])
-    .filter(({ hasData, server }) => hasData && server !== null);
-  const { master } = groupView.shard;
-  if (master?.hasData === true && master.server !== null) {
+  const names = otherCopies(groupView, shard);
+  const holders = shard.serversOf(names).filter(({ hasData, view }) => hasData && view !== null);
+  const { master } = shard;
+  if (master?.hasData === true && master.view !== null) {
     // A master that is cut off may have a successor, whose writes only this member has.
-    const { term, counts, acknowledgements } = master.server;
-    const isLatest = counts || (promisedTerm !== null && term >= promisedTerm);
+    const { term, acknowledgements } = master.view;
+    const isLatest = shard.isWritable || (promisedTerm !== null && term >= promisedTerm);
     // The master may not have noticed yet that this member's server has ended, and may still need its vote.
     const voters =
       holders.length + list.witnesses.filter((name) => groupView.reportOf(name) !== undefined).length;
@@ -37,31 +36,27 @@ export function isCopySpare(
   const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;
   if (!isDurable || names.length === 0 || holders.length < names.length) return false;
   // Each acknowledged write has two copies, so the others together have it.
-  if (holders.every(({ server }) => server?.isRecovering !== true)) return true;
+  if (holders.every(({ view }) => view?.isRecovering !== true)) return true;
   // After a power failure they may lack the last writes. One copy alone is never elected then without this member's vote.
   return isLasting && (keepsVote || names.length > 1);
 }
 
-/** The replica that is to take over from this master; null if its disk works, or no other one does. */
-export function successorOf(groupView: GroupView, master: Report): Report | null {
-  if (master.hasFailingDisk !== true || master.server?.isLeading !== true) return null;
-  const names = copiesWith(groupView, master.name);
-  const fit = groupView.all.filter(
-    ({ name, server, hasFailingDisk, phase }) =>
-      names.includes(name) &&
-      hasFailingDisk !== true &&
-      phase === 'running' &&
-      server?.counts === true &&
-      !server.isLeading,
-  );
-  // The hand-over waits for the last writes, so all members can choose alike without the offsets.
+/** The replica that is to take over from the master; null if the master's disk works, or no other one does. */
+export function successorOfFailingMaster(groupView: GroupView, shard: ShardView): ServerReport | null {
+  if (shard.master?.hasFailingDisk !== true) return null;
+  const fit = shard
+    .serversOf(shard.members)
+    .filter(
+      ({ name, hasFailingDisk }) =>
+        hasFailingDisk !== true &&
+        groupView.reportOf(name)?.phase === 'running' &&
+        shard.isInSync(name) &&
+        !shard.isLeader(name),
+    );
+  // The switchover waits for the last writes, so all members can choose alike without the offsets.
   return fit.toSorted((a, b) => (a.name < b.name ? -1 : 1)).at(0) ?? null;
 }
 
-export function otherCopies(groupView: GroupView): MemberName[] {
-  return copiesWith(groupView, groupView.own.name).filter((name) => name !== groupView.own.name);
-}
-
-function copiesWith({ list, group }: GroupView, name: MemberName): readonly MemberName[] {
-  return list.isCluster ? (shardOf(group.layout, name)?.members ?? []) : dataMembers(list);
+export function otherCopies({ own, list }: GroupView, { members }: ShardView): MemberName[] {
+  return members.filter((name) => name !== own.name && !list.witnesses.includes(name));
 }

@@ -6,6 +6,7 @@
  */
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
+import { hasData } from '../model/report.js';
 import { ELECTION_MS, PROPAGATION_MS } from '../times.js';
 import type { GroupView } from './group-view.js';
 
@@ -27,7 +28,7 @@ export interface StartFacts {
 
 export function decideServerStart(groupView: GroupView, facts: StartFacts): ServerStart {
   const { own, group, list } = groupView;
-  const leader = groupView.shard.master;
+  const leader = groupView.shards[0].master;
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
@@ -45,7 +46,7 @@ export function decideServerStart(groupView: GroupView, facts: StartFacts): Serv
 
 function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): ServerStart {
   const { own, group, list } = groupView;
-  const holders = groupView.others.filter(({ hasData }) => hasData);
+  const holders = groupView.others.filter(hasData);
   const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
   // An empty server starts without a master too, because the election may need an answer from its address.
   if (!hasFiles && waitedMs < PROPAGATION_MS) return { kind: 'wait', note: null };

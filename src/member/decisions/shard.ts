@@ -1,18 +1,15 @@
 /** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
-import { shardedLayoutOf } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Layout, Report, Shard } from '../model/report.js';
+import { hasSlots, type ServerReport } from '../model/report.js';
 import { isFaulty } from './fitness.js';
-import { shardOf, zonesIn } from './layout.js';
 import type { GroupView } from './group-view.js';
-
-export function isOwner({ server }: Report): boolean {
-  return (server?.node?.slots ?? 0) > 0;
-}
+import { zonesIn } from './layout.js';
+import type { LocalView } from './local-view.js';
+import type { ShardView } from './shard-view.js';
 
 /**
- * The member whose node this one should follow, or this member if its node should become a master. Null: the node stays as it is.
+ * The server that this one should follow, or this one if it should become a master. Null: the node stays as it is.
  *
  * Reports can be older than an election. So a node that has slots or follows the owner of its shard's slots is left to the cluster,
  * and any other one joins an owner only if this member's view and that owner's report agree.
@@ -20,81 +17,70 @@ export function isOwner({ server }: Report): boolean {
  * @param knowsAllOwners false at a new node while a master with slots is dead
  */
 export function headOf(
-  groupView: GroupView,
-  shard: Shard,
+  { groupView, own, shard }: LocalView,
   nodes: readonly NodeView[],
   knowsAllOwners: boolean,
-): Report | null {
-  const mates = shard.members.flatMap((name) => groupView.reportOf(name) ?? []);
-  const nodeOf = ({ server }: Report): NodeView | undefined =>
-    nodes.find(({ id }) => id === server?.node?.id);
-  const masterOf = (mate: Report): NodeView | undefined =>
-    nodes.find(({ id }) => id === nodeOf(mate)?.masterId);
-  const memberOf = ({ id }: NodeView): Report | undefined =>
-    groupView.all.find(({ server }) => server?.node?.id === id);
+): ServerReport | null {
+  const servers = shard.serversOf(shard.members);
+  const nodeOf = ({ view }: ServerReport): NodeView | undefined =>
+    nodes.find(({ id }) => id === view?.node?.id);
+  const masterOf = (server: ServerReport): NodeView | undefined =>
+    nodes.find(({ id }) => id === nodeOf(server)?.masterId);
+  const serverOf = ({ id }: NodeView): ServerReport | undefined =>
+    groupView.servers.find(({ view }) => view?.node?.id === id);
   // The owner may also be dead, or have lost its place in the layout.
-  const isOfOtherShard = (member: Report | undefined): boolean =>
-    member !== undefined &&
-    !shard.members.includes(member.name) &&
-    shardOf(groupView.group.layout, member.name) !== undefined;
-  const ownerAt = (mate: Report): NodeView | undefined =>
-    [nodeOf(mate), masterOf(mate)].find(
-      (node) => node !== undefined && node.slots.length > 0 && !isOfOtherShard(memberOf(node)),
+  const isOfOtherShard = (server: ServerReport | undefined): boolean =>
+    server !== undefined && (groupView.shardOf(server) ?? shard) !== shard;
+  const ownerAt = (server: ServerReport): NodeView | undefined =>
+    [nodeOf(server), masterOf(server)].find(
+      (node) => node !== undefined && node.slots.length > 0 && !isOfOtherShard(serverOf(node)),
     );
 
-  if (ownerAt(groupView.own) !== undefined) return null;
-  const owners = mates.flatMap((mate) => ownerAt(mate) ?? []).map(memberOf);
-  if (owners.length > 0 || mates.some(isOwner))
+  if (ownerAt(own) !== undefined) return null;
+  const owners = servers.flatMap((server) => ownerAt(server) ?? []).map(serverOf);
+  if (owners.length > 0 || servers.some(hasSlots))
     return (
-      owners.find((owner) => owner !== undefined && isOwner(owner) && owner.server?.isLeading === true) ??
-      null
+      owners.find((owner) => owner !== undefined && hasSlots(owner) && groupView.isLeader(owner)) ?? null
     );
-  if (mates.length < shard.members.length || mates.some((mate) => nodeOf(mate) === undefined)) return null;
+  if (servers.length < shard.members.length || servers.some((server) => nodeOf(server) === undefined))
+    return null;
   // The slots without a known owner may be those of this shard. Empty members must not begin it anew beside the one with its data.
-  if (!knowsAllOwners && mates.some(({ hasData, server }) => hasData && server?.counts !== true)) return null;
-  const followed = mates.find((mate) => mates.some((other) => masterOf(other) === nodeOf(mate)));
-  return followed ?? mates.find((mate) => nodeOf(mate)?.masterId === null) ?? mates[0];
+  if (!knowsAllOwners && servers.some(({ name, hasData }) => hasData && !shard.isInSync(name))) return null;
+  const followed = servers.find((server) => servers.some((other) => masterOf(other) === nodeOf(server)));
+  return followed ?? servers.find((server) => nodeOf(server)?.masterId === null) ?? servers[0];
 }
 
 /** Whether this member's node follows a node of its shard, or is followed by one. With shard elections the nodes then settle their own roles. */
-export function hasJoinedShard(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
-  const ids = shard.members.map((name) => groupView.reportOf(name)?.server?.node?.id);
+export function hasJoinedShard(shard: ShardView, nodes: readonly NodeView[]): boolean {
+  const ids = shard.members.map((name) => shard.viewOf(name)?.node?.id);
   const own = nodes.find(({ flags }) => flags.has('myself'));
   return nodes.some(({ id, masterId }) => ids.includes(id) && (id === own?.masterId || masterId === own?.id));
 }
 
-/** Whether this member is the preferred master of its shard, and the masters of a whole cluster are spread unevenly. */
-export function shouldTakeBack(groupView: GroupView, layout: Layout, shard: Shard): boolean {
-  const { own } = groupView;
-  if (shard.members[0] !== own.name || own.server?.isLeading !== false) return false;
-  if (isFaulty(groupView)) return false;
-  return isSteady(groupView) && isUneven(groupView, layout, ownersIn(groupView));
+/** With `--cluster`: whether this member is the preferred master of its shard, and the masters of a whole cluster are spread unevenly. */
+export function shouldTakeBack(local: LocalView): boolean {
+  const { groupView, own, shard } = local;
+  if (shard.members[0] !== own.name || own.view?.isLeading !== false || isFaulty(local)) return false;
+  return groupView.isSteady && isUneven(groupView, ownersIn(groupView));
 }
 
-/** Whether all listed members are ready and stay, so that a change of the master disturbs no other procedure. */
-export function isSteady(groupView: GroupView): boolean {
-  const stays = ({ isReady, isLeaving }: Report): boolean => isReady && isLeaving !== true;
-  return groupView.agreementOn(groupView.list)?.every(stays) === true;
-}
-
-/** Whether no shard is taken back after this member has handed over to the successor. */
-export function isSpreadEvenlyWith(groupView: GroupView, successor: MemberName): boolean {
-  const { own, group } = groupView;
-  if (group.layout === null) return true;
+/** Whether no shard is taken back after this server has switched over to the successor. */
+export function isSpreadEvenlyWith({ groupView, own }: LocalView, successor: MemberName): boolean {
+  if (groupView.group.layout === null) return true;
   // With `--shards` a member that has yielded takes no shard back (master-spread.ts).
-  if (shardedLayoutOf(group) !== null) return isOwner(own);
+  if (own.shard !== undefined) return hasSlots(own);
   const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
-  return isOwner(own) && !isUneven(groupView, group.layout, masters);
+  return hasSlots(own) && !isUneven(groupView, masters);
 }
 
-function ownersIn({ all }: GroupView): MemberName[] {
-  return all.filter(isOwner).map(({ name }) => name);
+function ownersIn({ shards }: GroupView): MemberName[] {
+  return shards.flatMap(({ master, slotCount }) => (master !== null && slotCount > 0 ? master.name : []));
 }
 
-function isUneven(groupView: GroupView, layout: Layout, masters: readonly MemberName[]): boolean {
-  const zoneOf = zonesIn(groupView.all);
+function isUneven({ all, shards }: GroupView, masters: readonly MemberName[]): boolean {
+  const zoneOf = zonesIn(all);
   const masterZones = masters.map(zoneOf);
-  const zones = new Set(layout.shards.flatMap(({ members }) => members.map(zoneOf)));
+  const zones = new Set(shards.flatMap(({ members }) => members.map(zoneOf)));
   const counts = [...zones]
     .map((zone) => masterZones.filter((other) => other === zone).length)
     .sort((a, b) => a - b);

@@ -3,23 +3,20 @@ import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import {
   hostsIn,
   isPlaced,
-  isSameShard,
   memoryDivisorOf,
+  serverId,
   shardName,
   type LayoutRequest,
   type NamedShard,
   type ShardedLayout,
-  type ShardId,
 } from '../model/layout.js';
-import { problemOfList, serverName, SHARD_SIZE, type MemberName } from '../model/member-list.js';
+import { problemOfList, SHARD_SIZE, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { Report } from '../model/report.js';
-import { reportForShard, serverId } from '../model/server-reports.js';
+import { hasSlots, type Report } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import { zonesIn, type ZoneOf } from './layout.js';
-import type { ShardView } from './leadership.js';
+import type { ShardView } from './shard-view.js';
 import { placeShards } from './placement.js';
-import { isOwner } from './shard.js';
 
 /** No server has this id. */
 const NO_OWNER = '0';
@@ -121,8 +118,8 @@ export function isDrainedShard(groupView: GroupView, layout: ShardedLayout, shar
   if (shard.isDraining !== true) return false;
   const slots = groupView.shards
     .filter(({ isWritable }, index) => isWritable && layout.shards[index] !== shard)
-    .reduce((sum, { master }) => sum + (master?.server?.node?.slots ?? 0), 0);
-  return slots === SLOT_COUNT && !groupView.all.some((report) => isOwner(reportForShard(report, shard)));
+    .reduce((sum, { slotCount }) => sum + slotCount, 0);
+  return slots === SLOT_COUNT && !groupView.shards[layout.shards.indexOf(shard)].servers.some(hasSlots);
 }
 
 /** The step that the members take without an operator. @param drained the shards to remove */
@@ -138,8 +135,10 @@ export function convergedLayout(
     if (typeof next !== 'string') return { ...next, isChanging: layout.isChanging };
   }
   const receivers = new Set(
-    layout.shards.flatMap((shard) =>
-      shard.leaving === undefined ? [] : shard.members.filter((name) => !isInSync(groupView, shard, name)),
+    layout.shards.flatMap((shard, index) =>
+      shard.leaving === undefined
+        ? []
+        : shard.members.filter((name) => !groupView.shards[index].isInSync(name)),
     ),
   );
   const shards = layout.shards.flatMap((shard, index) =>
@@ -152,24 +151,18 @@ export function convergedLayout(
   return nextVersion(layout, { shards, firstOwners });
 }
 
-export function isInSync(groupView: GroupView, shard: ShardId, member: MemberName): boolean {
-  return (
-    groupView.reportOf(member)?.servers?.find((each) => isSameShard(each.shard, shard))?.server?.counts ===
-    true
-  );
-}
-
 /** @param receivers the machines that are copying a shard. Each copies one at a time. */
 function movedShard(
   groupView: GroupView,
   shard: NamedShard,
-  { master, voters, isWritable }: ShardView,
+  view: ShardView,
   receivers: Set<MemberName>,
 ): NamedShard {
   if (isPlaced(shard)) return shard;
   const { members, target, leaving } = shard;
-  const hasVote = (name: MemberName): boolean => voters?.includes(serverName(name, shard.number)) === true;
-  const isSound = (name: MemberName): boolean => isInSync(groupView, shard, name);
+  const { master, voters, isWritable } = view;
+  const hasVote = (name: MemberName): boolean => view.hasVote(name) === true;
+  const isSound = (name: MemberName): boolean => view.isInSync(name);
   const isWhole = isWritable && members.every((name) => isSound(name) && hasVote(name));
   if (leaving !== undefined && isWhole && !hasVote(leaving)) return { ...shard, leaving: undefined };
   const surplus = members.filter((name) => !target.includes(name));

@@ -4,12 +4,12 @@
  * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
  * and the last kept one together. So with `--stop-wait` the members take turns themselves.
  */
-import { hostsOf, shardedLayoutOf } from '../model/layout.js';
+import { hostsOf } from '../model/layout.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
-import { reportForShard } from '../model/server-reports.js';
+import { serverIn, type Report } from '../model/report.js';
 import { HEARTBEAT_MS, REMOVED_STOP_DELAY_MS, ROLLOUT_GAP_MS, UNREADY_STOP_DELAY_MS } from '../times.js';
-import { isOwner } from './shard.js';
+import { GroupView } from './group-view.js';
+import type { ShardView } from './shard-view.js';
 
 export type StopTurn =
   | { readonly kind: 'wait'; readonly reason: string }
@@ -21,74 +21,113 @@ export type StopTurn =
  * A member that is down may be so for good, and is never awaited.
  */
 export function awaitedStarter(own: Report, others: readonly Report[]): MemberName | null {
-  return inEachShard(own, others, starterAmong).find((name) => name !== null) ?? null;
+  const starters = quorumsOf(own, others, GroupView.of([own, ...others])).map(starterIn);
+  return starters.find((name) => name !== null) ?? null;
 }
 
-/** Applies a rule to each of the member's servers, with the members that have the same data. */
-function inEachShard<Result>(
-  own: Report,
-  others: readonly Report[],
-  rule: (own: Report, others: readonly Report[], mates: readonly MemberName[]) => Result,
-): Result[] {
-  const layout = shardedLayoutOf(own.group);
-  if (layout === null) return [rule(own, others, matesOf(own))];
-  return layout.shards
-    .filter((shard) => hostsOf(shard).includes(own.name))
-    .map((shard) =>
-      rule(
-        reportForShard(own, shard),
-        others.map((other) => reportForShard(other, shard)),
-        // All shards have one order, so no two members wait for each other.
-        [...new Set([...own.list.names, ...hostsOf(shard)])].filter((name) => hostsOf(shard).includes(name)),
-      ),
-    );
+/** A member, with the state of its server in one shard. */
+interface Voter extends Pick<Report, 'name' | 'phase' | 'list' | 'isLeaving' | 'isReady' | 'trouble'> {
+  /** It is ready and in sync. A server stays ready for some seconds after it has lost the master. */
+  readonly isSound: boolean;
 }
 
-function starterAmong(
-  own: Report,
-  others: readonly Report[],
-  names: readonly MemberName[],
-): MemberName | null {
+/** The members that have the same data as one of the servers of the member that is to stop. */
+interface Quorum {
+  /** In the order of the list, which is the same for all shards. So no two members wait for each other. */
+  readonly names: readonly MemberName[];
+  readonly own: Voter;
+  /** Those that answer. They may be starting, and so be missing in the group view. */
+  readonly others: readonly Voter[];
+}
+
+function quorumsOf(own: Report, others: readonly Report[], groupView: GroupView | null): Quorum[] {
+  const quorumIn = (names: readonly MemberName[], shard?: ShardView): Quorum => {
+    const voterOf = (report: Report): Voter => {
+      const { name, phase, list, isLeaving } = report;
+      const { isReady = false, view = null, trouble = report.trouble } = serverIn(report, shard?.named) ?? {};
+      const isSound = isReady && (view === null || shard?.isInSync(name) !== false);
+      return { name, phase, list, isLeaving, isReady, trouble, isSound };
+    };
+    return {
+      names,
+      own: voterOf(own),
+      others: others.filter(({ name }) => names.includes(name)).map(voterOf),
+    };
+  };
+  if (groupView === null || !own.list.isCluster) return [quorumIn(own.list.names, groupView?.shards[0])];
+  return groupView.shards.flatMap((shard) => {
+    const hosts = hostsOf(shard.named ?? shard);
+    const names = [...new Set([...own.list.names, ...(shard.named ? hosts : [])])];
+    return hosts.includes(own.name)
+      ? quorumIn(
+          names.filter((name) => hosts.includes(name)),
+          shard,
+        )
+      : [];
+  });
+}
+
+function starterIn({ names, own, others }: Quorum): MemberName | null {
   const majority = majorityOf(names.length);
-  const staying = others.filter((other) => names.includes(other.name) && mayServeSoon(other));
-  if (!own.isReady || staying.length < majority || staying.filter(isSound).length >= majority) return null;
-  return staying.find((other) => !isSound(other))?.name ?? null;
+  const staying = others.filter(mayServeSoon);
+  if (
+    !own.isReady ||
+    staying.length < majority ||
+    staying.filter(({ isSound }) => isSound).length >= majority
+  )
+    return null;
+  return staying.find(({ isSound }) => !isSound)?.name ?? null;
 }
 
-function mayServeSoon({ phase, isLeaving, isReady, trouble }: Report): boolean {
+function mayServeSoon({ phase, isLeaving, isReady, trouble }: Voter): boolean {
   const needsOperator = !isReady && trouble !== undefined && trouble.isRepairable !== true;
   return phase !== 'stopping' && isLeaving !== true && !needsOperator;
 }
 
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
-  const delayMsOf = (each: StopTurn): number => (each.kind === 'wait' ? Infinity : each.afterMs);
-  const turn = inEachShard(own, others, turnAmongMates).reduce(
-    (a, b) => (delayMsOf(b) > delayMsOf(a) ? b : a),
-    { kind: 'stop', afterMs: 0 },
-  );
-  const rival = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS ? rivalOf(own, others) : undefined;
+  const groupView = GroupView.of([own, ...others]);
+  const turn = latestTurn(quorumsOf(own, others, groupView));
+  const isDue = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS;
+  const rival = isDue && groupView !== null ? rivalIn(groupView) : undefined;
   return rival === undefined
     ? turn
     : { kind: 'wait', reason: `Waiting to stop until ${rival.name} has finished its switchover.` };
 }
 
+function latestTurn(quorums: readonly Quorum[]): StopTurn {
+  const delayMsOf = (each: StopTurn): number => (each.kind === 'wait' ? Infinity : each.afterMs);
+  return quorums
+    .map(turnIn)
+    .reduce((a, b) => (delayMsOf(b) > delayMsOf(a) ? b : a), { kind: 'stop', afterMs: 0 });
+}
+
 /**
- * The master of another shard that goes first. A rollout stops a member of each shard together. Their elections would end each
+ * With `--cluster`: the master of another shard that goes first. A rollout stops a member of each shard together. Their elections would end each
  * other, and a node that waits for its own turn has paused its writes already.
  */
-function rivalOf(own: Report, others: readonly Report[]): Report | undefined {
+function rivalIn(groupView: GroupView): Report | undefined {
+  const { own, all, shards } = groupView;
+  const isMaster = ({ name }: Report): boolean =>
+    shards.some(
+      ({ named, master, slotCount }) => named === undefined && master?.name === name && slotCount > 0,
+    );
   const isAboutToStop = (other: Report): boolean => {
-    const turn = turnAmongMates(other, [own, ...others.filter((each) => each !== other)], matesOf(other));
+    const turn = latestTurn(
+      quorumsOf(
+        other,
+        all.filter((each) => each !== other),
+        groupView,
+      ),
+    );
     return other.isLeaving === true && turn.kind === 'stop' && turn.afterMs <= HEARTBEAT_MS;
   };
   const goesFirst = (other: Report): boolean =>
     other.phase === 'stopping' || (other.name < own.name && isAboutToStop(other));
-  return isOwner(own) ? others.filter(isOwner).find(goesFirst) : undefined;
+  return isMaster(own) ? groupView.others.filter(isMaster).find(goesFirst) : undefined;
 }
 
-function turnAmongMates(own: Report, others: readonly Report[], names: readonly MemberName[]): StopTurn {
-  const answering = others.filter(({ name }) => names.includes(name));
+function turnIn({ names, own, others: answering }: Quorum): StopTurn {
   const running = answering.filter(({ phase }) => phase === 'running');
   const endsWithAll = answering.length > 0 && running.every(({ isLeaving }) => isLeaving === true);
   // Fewer than three can never spare a member.
@@ -97,13 +136,13 @@ function turnAmongMates(own: Report, others: readonly Report[], names: readonly 
   if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: UNREADY_STOP_DELAY_MS };
 
   const stays = (name: MemberName): boolean =>
-    running.some((other) => other.name === name && isSound(other) && other.isLeaving !== true);
+    running.some((other) => other.name === name && other.isSound && other.isLeaving !== true);
   const place = names.indexOf(own.name);
   const earlier = names.slice(0, place).find((name) => !stays(name));
   // Later members that are asked to stop wait for this one, so they count.
   const unready = names
     .slice(place + 1)
-    .filter((name) => !running.some((other) => other.name === name && isSound(other)));
+    .filter((name) => !running.some((other) => other.name === name && other.isSound));
   const lacksMajority = names.length - 1 - unready.length < majorityOf(names.length);
   const awaited = earlier ?? (lacksMajority ? unready[0] : undefined);
   if (awaited !== undefined) return { kind: 'wait', reason: `Waiting to stop until ${awaited} is ready.` };
@@ -115,16 +154,4 @@ function turnAmongMates(own: Report, others: readonly Report[], names: readonly 
     kind: 'stop',
     afterMs: isRemoved ? REMOVED_STOP_DELAY_MS : names.length > 3 ? ROLLOUT_GAP_MS : HEARTBEAT_MS,
   };
-}
-
-/** A member stays ready for some seconds after its server has lost the master. */
-function isSound({ isReady, server }: Report): boolean {
-  return isReady && server?.counts !== false;
-}
-
-/** The members of the group, or of this member's shard, in the order of the list. */
-function matesOf({ name, list, group }: Report): readonly MemberName[] {
-  if (!list.isCluster) return list.names;
-  const shard = group?.layout?.shards.find(({ members }) => members.includes(name));
-  return list.names.filter((other) => shard?.members.includes(other));
 }

@@ -2,8 +2,8 @@
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { ServerViews } from '../decisions/server-views.js';
-import { addressOf, dataMembers } from '../model/member-list.js';
+import { hostsOf } from '../model/layout.js';
+import { dataMembers, serverAddress } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { Users } from '../model/users.js';
@@ -65,10 +65,13 @@ export class Relay {
   private get servers(): HostAndPort[] {
     const groupView = this.context.groupView();
     if (groupView === null) return [];
-    const { list, all } = new ServerViews(groupView).whole;
+    const { list, shards, servers } = groupView;
+    const placed = shards.flatMap(({ named }) =>
+      named === undefined ? [] : hostsOf(named).map((name) => serverAddress(name, { list, shard: named })),
+    );
     return [
-      ...dataMembers(list).map((name) => addressOf(name, list.isCluster ? 'clients' : 'server')),
-      ...all.flatMap(({ server }) => (server?.node && this.context.addressOfNode(server.node.id)) ?? []),
+      ...(placed.length > 0 ? placed : dataMembers(list).map((name) => serverAddress(name, { list }))),
+      ...servers.flatMap(({ view }) => (view?.node && this.context.addressOfNode(view.node.id)) ?? []),
     ];
   }
 }

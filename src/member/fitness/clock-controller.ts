@@ -2,7 +2,7 @@
 import { MEMBER_COMMAND, type ClockCorrection } from '../../instance/administration/protocol.js';
 import type { PartContext, ServerProcess } from '../components/server-process.js';
 import { decideCorrection } from '../decisions/group-time.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
@@ -15,7 +15,7 @@ export class ClockController {
   /** No server starts and no time is chosen, because only a further clock can show which one is wrong. */
   isWaiting = false;
   private readonly conditions: ConditionTimer<'differs' | 'disputed'>;
-  private groupView: GroupView | null = null;
+  private local: LocalView | null = null;
   /** The last run of the server that has been sent a correction. */
   private toldRun = 0;
 
@@ -28,20 +28,20 @@ export class ClockController {
 
   /** The clocks change without an event. */
   heartbeat(): void {
-    if (this.groupView !== null && this.decide(this.groupView) !== this.correctionMs) this.context.onChange();
+    if (this.local !== null && this.decide(this.local) !== this.correctionMs) this.context.onChange();
   }
 
   /** @param server null for a witness, which only reports its clock */
-  reconcile(groupView: GroupView, server: ServerProcess | null): void {
-    this.groupView = groupView;
+  reconcile(local: LocalView, server: ServerProcess | null): void {
+    this.local = local;
     const isNew = server !== null && server.run !== this.toldRun;
     const shown = server?.view?.info.get('clock_correction_ms');
     if (isNew) this.correctionMs = null;
     else if (shown !== undefined) this.correctionMs = shown === '' ? null : Number(shown);
-    const isDisputed = this.correctionMs === null && this.isDisputed(groupView);
+    const isDisputed = this.correctionMs === null && this.isDisputed(local);
     this.isWaiting = !this.conditions.hasHeld('disputed', isDisputed, CLOCK_DISPUTE_WAIT_MS) && isDisputed;
     if (this.isWaiting) return;
-    const wantedMs = this.decide(groupView);
+    const wantedMs = this.decide(local);
     // A delayed heartbeat looks like an offset until the next one. But a new server must not run on a wrong clock meanwhile.
     if (!this.conditions.isDue('differs', wantedMs !== this.correctionMs, isNew ? 0 : CLOCK_CONFIRMATION_MS))
       return;
@@ -56,25 +56,25 @@ export class ClockController {
   }
 
   /** A group starts cold, cannot serve yet, and would have to guess its time. Keys that are written under a wrong guess expire early. */
-  private isDisputed(groupView: GroupView): boolean {
-    const { own, shard, list } = groupView;
-    const reports = shard.members.flatMap((name) => groupView.reportOf(name) ?? []);
-    const running = reports.filter(({ server }) => server !== null);
+  private isDisputed(local: LocalView): boolean {
+    const { own, shard } = local;
+    const servers = shard.serversOf(shard.members);
+    const running = servers.filter(({ view }) => view !== null);
     if (
-      list.witnesses.length > 0 ||
+      local.groupView.list.witnesses.length > 0 ||
       shard.members.every((name) => name === own.name || this.peers.clockOffsetMs(name) !== null) ||
       running.length >= majorityOf(shard.members.length) ||
       running.some(({ fitness }) => fitness?.clockCorrectionMs !== undefined)
     )
       return false;
     // A member of 0.4.0 tells no clock. That of any other one follows its first report.
-    return reports
-      .filter((report) => report !== own && report.fitness?.links !== undefined)
+    return servers
+      .filter((server) => server !== own && server.fitness?.links !== undefined)
       .some(({ name }) => Math.abs(this.peers.clockOffsetMs(name) ?? Infinity) > CLOCK_DISPUTE_MS);
   }
 
-  private decide(groupView: GroupView): number | null {
-    const { own, shard } = groupView;
+  private decide(local: LocalView): number | null {
+    const { own, shard } = local;
     const others = shard.members.filter((name) => name !== own.name);
     if (others.length === 0) return null;
     const offsetsMs: number[] = [];
@@ -84,8 +84,8 @@ export class ClockController {
       if (offsetMs === null) continue;
       offsetsMs.push(offsetMs);
       // A server that starts continues the time of one that runs.
-      const { server, fitness } = groupView.reportOf(name) ?? {};
-      if (server && fitness?.clockCorrectionMs !== undefined)
+      const { view, fitness } = shard.serverOf(name) ?? {};
+      if (view && fitness?.clockCorrectionMs !== undefined)
         presentMs ??= Math.round(offsetMs + fitness.clockCorrectionMs);
     }
     return decideCorrection(others.length + 1, offsetsMs, presentMs);

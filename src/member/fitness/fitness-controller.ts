@@ -5,19 +5,19 @@ import {
   decideHandOver,
   handicapOf,
   isWorthNote,
-  matesOf,
   weaknessesOf,
   weaknessNote,
   type Copy,
   type HandOver,
 } from '../decisions/fitness.js';
-import type { GroupView } from '../decisions/group-view.js';
-import { isSpreadEvenlyWith, isSteady } from '../decisions/shard.js';
+import type { LocalView } from '../decisions/local-view.js';
+import { isSpreadEvenlyWith } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, isMemberName, type MemberName } from '../model/member-list.js';
+import { memberOfServer, serverAddress, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
+import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
+import type { Leader } from '../decisions/shard-view.js';
 import type { Peers } from '../peers/peers.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
 import {
@@ -45,7 +45,7 @@ export class FitnessController {
     Weakness | MemberName | 'leading' | 'outclassed' | 'sound master'
   >;
   private server: ServerProcess | null = null;
-  private mates: readonly MemberName[] = [];
+  private peerNames: readonly MemberName[] = [];
   private settings: Pick<Fitness, 'priority' | 'isInPreferredZone'> = {
     priority: 0,
     isInPreferredZone: false,
@@ -54,7 +54,11 @@ export class FitnessController {
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
   /** The last reconciliation of this server as a replica; null if its master has gone away since. */
-  private asReplica: { readonly master: Report; readonly weaknesses: readonly Weakness[] } | null = null;
+  private asReplica: {
+    readonly master: Leader;
+    readonly memberRunId: string | undefined;
+    readonly weaknesses: readonly Weakness[];
+  } | null = null;
 
   constructor(
     private readonly context: PortContext,
@@ -66,7 +70,7 @@ export class FitnessController {
     this.links = new LinkMeter(context);
     this.takeover = new TakeoverController(context.schedule, this.links);
     this.meter = new DelayMeter(platform, {
-      mates: () => this.mates,
+      mates: () => this.peerNames,
       roundTripMs: (name) => peers.roundTripMs(name),
       fsyncMs: () => this.numberInView('usual_fsync_ms'),
       serverCores: () => context.usedCores(),
@@ -101,44 +105,46 @@ export class FitnessController {
   }
 
   /** @param server null for a witness */
-  reconcile(groupView: GroupView, server: ServerProcess | null): Note[] {
+  reconcile(local: LocalView, server: ServerProcess | null): Note[] {
     const { conditions } = this;
     this.meter.start();
     this.server = server;
-    this.mates = server === null ? [] : matesOf(groupView);
+    this.peerNames = server === null ? [] : local.peers;
     this.settings = {
       priority: this.numberInView('never_fails_over') === 1 ? 0 : this.numberInView('durable_priority'),
       isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
     };
-    const { links, shard } = groupView;
-    const followed = recordedMaster(server) ?? shard.leader?.name ?? null;
-    this.links.reconcile(groupView, matesOf(groupView), followed);
-    this.linkDelayMs = Math.round(links.delayMs(groupView.own.name));
-    const own = { name: groupView.own.name, ...this.report };
-    const reports = this.mates.flatMap((name) => groupView.reportOf(name) ?? []);
-    const mates = reports.flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
+    const { links, shard } = local;
+    const followed =
+      recordedMaster(server, this.context.settings.shard?.number) ?? shard.leader?.name ?? null;
+    this.links.reconcile(local, followed);
+    this.linkDelayMs = Math.round(links.delayMs(local.own.name));
+    const own = { name: local.own.name, ...this.report };
+    const others = shard
+      .serversOf(this.peerNames)
+      .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
     this.tellHandicap(handicapOf(own));
-    if (server !== null) this.takeover.reconcile(groupView, server, followed, [own, ...mates]);
+    if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
 
-    const weaknesses = weaknessesOf(own, mates);
-    const isMaster = groupView.own.server?.isLeading === true;
-    const accepted = this.acceptedWeaknesses(groupView, weaknesses);
-    const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(groupView, name);
-    const handOver = isMaster ? decideHandOver(own, mates, accepted, fitsLayout) : null;
+    const weaknesses = weaknessesOf(own, others);
+    const isMaster = local.own.view?.isLeading === true;
+    const accepted = this.acceptedWeaknesses(local, weaknesses);
+    const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(local, name);
+    const handOver = isMaster ? decideHandOver(own, others, accepted, fitsLayout) : null;
     if (conditions.hasHeld('outclassed', handOver !== null, WEAK_MASTER_MS) && handOver !== null)
-      this.handOver(groupView, own, handOver);
+      this.handOver(local, own, handOver);
 
-    const master = [own, ...mates].find(({ name }) => name === shard.master?.name);
-    const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...mates]).length > 0;
+    const master = [own, ...others].find(({ name }) => name === shard.master?.name);
+    const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...others]).length > 0;
     if (conditions.hasHeld('sound master', !hasWeakMaster, LOAD_CYCLE_MS)) this.yieldedFor = undefined;
 
-    const linkNotes = matesOf(groupView).flatMap((name) => {
+    const linkNotes = local.peers.flatMap((name) => {
       const note = links.noteOn(own.name, name);
       return conditions.hasHeld(name, note !== null, WEAKNESS_NOTE_DELAY_MS) && note !== null ? note : [];
     });
     return WEAKNESSES.filter((each) => each !== 'link')
       .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), WEAKNESS_NOTE_DELAY_MS))
-      .filter((each) => isWorthNote(each, own, mates, isMaster))
+      .filter((each) => isWorthNote(each, own, others, isMaster))
       .map((each) => weaknessNote(own, each))
       .concat(linkNotes);
   }
@@ -154,33 +160,36 @@ export class FitnessController {
   }
 
   /** The weaknesses with which an operator has made this server the master. A master that stops gives the same order, but has no choice. */
-  private acceptedWeaknesses(groupView: GroupView, weaknesses: readonly Weakness[]): readonly Weakness[] {
-    const { server } = groupView.own;
-    if (server === null) return [];
-    const isEstablished = this.conditions.hasHeld('leading', server.master === null, PREDECESSOR_STOP_MS);
-    if (server.master !== null) {
-      const { master } = groupView.shard;
-      if (master !== null) this.asReplica = { master, weaknesses };
+  private acceptedWeaknesses(
+    { groupView, own: { view }, shard }: LocalView,
+    weaknesses: readonly Weakness[],
+  ): readonly Weakness[] {
+    if (view === null) return [];
+    const isEstablished = this.conditions.hasHeld('leading', view.master === null, PREDECESSOR_STOP_MS);
+    if (view.master !== null) {
+      const { master, leader } = shard;
+      if (master !== null && leader !== null)
+        this.asReplica = { master: leader, memberRunId: groupView.reportOf(leader.name)?.runId, weaknesses };
     } else if (!isEstablished && this.asReplica !== null) {
       const former = groupView.reportOf(this.asReplica.master.name);
-      if (former?.phase !== 'running' || former.runId !== this.asReplica.master.runId) this.asReplica = null;
+      if (former?.phase !== 'running' || former.runId !== this.asReplica.memberRunId) this.asReplica = null;
     }
-    if (this.takeover.attemptedTerm === this.asReplica?.master.server?.term) return [];
+    if (this.takeover.attemptedTerm === this.asReplica?.master.term) return [];
     return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
-  private handOver(groupView: GroupView, own: Copy, { successor, weakness }: HandOver): void {
+  private handOver({ groupView }: LocalView, own: Copy, { successor, weakness }: HandOver): void {
     const { context } = this;
     const nowMs = context.machine.platform.clock.monotonicMs();
-    if (nowMs < this.nextAttemptAtMs || !isSteady(groupView)) return;
+    if (nowMs < this.nextAttemptAtMs || !groupView.isSteady) return;
     this.nextAttemptAtMs = nowMs + REPETITION_FACTOR * WEAK_MASTER_MS;
     this.yieldedFor = weakness;
     context.log.notice(`${weaknessNote(own, weakness).text} Switching over to ${successor}.`);
-    const { host, port } = addressOf(successor, 'server');
+    const { host, port } = serverAddress(successor, context.settings);
     const [receiver, order] = groupView.list.isCluster
-      ? [addressOf(successor, 'clients'), ['CLUSTER', 'FAILOVER']]
+      ? [{ host, port }, ['CLUSTER', 'FAILOVER']]
       : [
-          addressOf(own.name, 'server'),
+          serverAddress(own.name, context.settings),
           ['FAILOVER', 'TO', host, `${port}`, 'TIMEOUT', `${COMMAND_TIMEOUT_MS}`],
         ];
     const connection = connectAs(context, 'member', receiver);
@@ -197,8 +206,8 @@ export class FitnessController {
 }
 
 /** The group view has no leader while that is out of reach, and the server's record still names it. */
-function recordedMaster(server: ServerProcess | null): MemberName | undefined {
+function recordedMaster(server: ServerProcess | null, shard: number | undefined): MemberName | null {
   const record = server?.view?.record;
   const name = record?.members.find(({ id }) => id === record.master)?.name;
-  return isMemberName(name) ? name : undefined;
+  return name === undefined ? null : memberOfServer(name, shard);
 }

@@ -1,8 +1,8 @@
 /** Probes the other servers of this member's group or shard: rarely while all is well, and often enough for statistics after a stall. */
 import { HEARTBEAT_MS } from '../../failover/durable/times.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { CONCLUSIVE_STALLS } from '../decisions/links.js';
-import { addressOf, type MemberName } from '../model/member-list.js';
+import { serverAddress, type MemberName } from '../model/member-list.js';
 import type { LinkReport } from '../model/report.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
 import { DEFAULT_DOWN_AFTER_MS, LINK_BURST_MS, LINK_PROBE_INTERVALS_MS } from '../times.js';
@@ -14,37 +14,38 @@ export class LinkMeter {
   report: readonly LinkReport[] = [];
   private readonly probes = new Map<MemberName, LinkProbe>();
   private readonly runIds = new Map<MemberName, string | undefined>();
-  private groupView: GroupView | null = null;
+  private local: LocalView | null = null;
   private master: MemberName | null = null;
   private burstEndMs = -Infinity;
   private reportedStalls = 0;
 
   constructor(private readonly context: PortContext) {}
 
-  reconcile(groupView: GroupView, mates: readonly MemberName[], master: MemberName | null): void {
-    const { probes, groupView: former } = this;
-    const isNewMaster = master !== this.master || groupView.own.server?.term !== former?.own.server?.term;
-    this.groupView = groupView;
+  reconcile(local: LocalView, master: MemberName | null): void {
+    const { probes, local: former } = this;
+    const { own, shard, peers } = local;
+    const isNewMaster = master !== this.master || own.view?.term !== former?.own.view?.term;
+    this.local = local;
     this.master = master;
     for (const [name, probe] of probes) {
-      if (mates.includes(name)) continue;
+      if (peers.includes(name)) continue;
       probe.close();
       probes.delete(name);
       this.runIds.delete(name);
     }
-    for (const name of mates) {
-      const report = groupView.reportOf(name);
+    for (const name of peers) {
+      const { fitness, view = null } = shard.serverOf(name) ?? {};
       // A server of 0.4.0 answers no probes.
-      if (report?.fitness?.links === undefined || report.server === null) continue;
+      if (fitness?.links === undefined || view === null) continue;
       if (!probes.has(name)) this.add(name);
-      else if (report.server.runId !== this.runIds.get(name)) probes.get(name)?.restartTimeout();
-      this.runIds.set(name, report.server.runId);
+      else if (view.runId !== this.runIds.get(name)) probes.get(name)?.restartTimeout();
+      this.runIds.set(name, view.runId);
     }
     if (isNewMaster) {
       this.masterProbe?.restartTimeout();
       this.masterProbe?.probe();
     }
-    const links = groupView.shard.members.flatMap((name) => groupView.reportOf(name)?.fitness?.links ?? []);
+    const links = shard.serversOf(shard.members).flatMap(({ fitness }) => fitness?.links ?? []);
     const stalls = links.reduce((sum, link) => sum + link.stalls, 0);
     if (stalls > this.reportedStalls) this.beginBurst();
     this.reportedStalls = stalls;
@@ -76,15 +77,15 @@ export class LinkMeter {
 
   private add(name: MemberName): void {
     const { context } = this;
-    const { list, downAfterMs } = context.settings;
+    const { downAfterMs } = context.settings;
     const probe: LinkProbe = new LinkProbe(context.machine.platform, {
-      connect: () => connectAs(context, 'member', addressOf(name, list.isCluster ? 'clients' : 'server')),
+      connect: () => connectAs(context, 'member', serverAddress(name, context.settings)),
       intervalMs: () => this.intervalMs(probe),
       // The servers count the same timeout from the last heartbeat.
       downAfterMs: Math.max(downAfterMs, DEFAULT_DOWN_AFTER_MS) - HEARTBEAT_MS,
       isBusy: () => {
-        const report = this.groupView?.reportOf(name);
-        return (report?.busyHeartbeat ?? report?.overload) !== undefined;
+        const server = this.local?.shard.serverOf(name);
+        return (server?.busyHeartbeat ?? server?.overload) !== undefined;
       },
       onResult: (event) => this.onResult(probe, event),
     });

@@ -3,7 +3,7 @@ import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import type { Takeover } from '../../instance/administration/takeover.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { rankSuccessors, type Copy } from '../decisions/fitness.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
@@ -25,35 +25,33 @@ export class TakeoverController {
   }
 
   reconcile(
-    groupView: GroupView,
+    local: LocalView,
     server: ServerProcess,
     master: MemberName | null,
     copies: readonly Copy[],
   ): void {
     const { conditions, deadlines } = this;
-    const { own, links } = groupView;
+    const { own, links, shard } = local;
     const rank = master === null ? -1 : rankSuccessors(master, copies, links).indexOf(own.name);
     const isUnreachable = master !== null && links.isUnreachable(master);
     const hasLasted = conditions.hasHeld('unreliable', rank >= 0, UNRELIABLE_MASTER_MS);
     const isDue =
       rank >= 0 && (isUnreachable || hasLasted) && hasReached(deadlines, this.attemptedAtMs + this.backoffMs);
     // The best replica may lack the last writes, and then the next one has to try.
-    if (
-      !conditions.isDue('turn', isDue, rank * TAKEOVER_STAGGER_MS) ||
-      master === null ||
-      own.server === null
-    )
+    if (!conditions.isDue('turn', isDue, rank * TAKEOVER_STAGGER_MS) || master === null || own.view === null)
       return;
 
     const nowMs = deadlines.monotonicMs();
     const isRepetition = nowMs - this.attemptedAtMs < 2 * LONGEST_RETRY_MS;
     this.backoffMs = isRepetition ? Math.min(LONGEST_RETRY_MS, 2 * this.backoffMs) : ELECTION_MS / 2;
     this.attemptedAtMs = nowMs;
-    this.attemptedTerm = own.server.term;
+    this.attemptedTerm = own.view.term;
     // Only a running server can have noticed that it has lost its replicas.
     const isMasterAlive =
-      !isUnreachable || this.meter.isMasterHeard || groupView.reportOf(master)?.server?.counts === false;
-    const takeover: Takeover = { term: own.server.term, isMasterAlive };
+      !isUnreachable ||
+      this.meter.isMasterHeard ||
+      (shard.viewOf(master) !== null && !shard.isInSync(master));
+    const takeover: Takeover = { term: own.view.term, isMasterAlive };
     server.order([MEMBER_COMMAND, 'TAKEOVER', JSON.stringify(takeover)]);
     deadlines.wakeAt?.(nowMs + this.backoffMs);
   }

@@ -74,8 +74,14 @@ export function shardName({ number }: Pick<ShardId, 'number'>): string {
   return `shard-${number}`;
 }
 
-export function isSameShard(a: ShardId, b: ShardId): boolean {
-  return a.number === b.number && a.since === b.since;
+export function isSameShard(a: ShardId | undefined, b: ShardId | undefined): boolean {
+  return a?.number === b?.number && a?.since === b?.since;
+}
+
+/** The id of a shard's server. It differs for a new directory of the member, and for a later shard with the same number. */
+export function serverId(memberId: string, shard: ShardId | undefined): string {
+  const parts = shard === undefined ? [] : [shard.number, shard.since];
+  return memberId + parts.map((part) => part.toString(16).padStart(6, '0')).join('');
 }
 
 /** The members that run a server of the shard. */

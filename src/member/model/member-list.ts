@@ -8,7 +8,7 @@ export type MemberName = string & { readonly brand: 'MemberName' };
 
 export const CLIENT_PORT = 6379;
 export const SHARD_SIZE = 3;
-const LEAST_CLUSTER_SIZE = 3 * SHARD_SIZE;
+const MIN_CLUSTER_SIZE = 3 * SHARD_SIZE;
 export const MAX_SHARDS = 256;
 /** The gaps let ten members on one host have neighbouring ports. */
 export const SHARD_BUS_OFFSET = 10;
@@ -53,15 +53,55 @@ export function proxyPortOf(list: MemberList): 'clients' | 'proxy' {
   return list.isCluster && !isSharded(list) ? 'proxy' : 'clients';
 }
 
-/** A shard's server is named by its own address, like the node of a `--cluster` member. @param shard its number, from 1 */
-export function serverName(member: MemberName, shard: number): MemberName {
-  const { host, port } = addressOf(member, 'server');
-  return formatAddress({ host, port: port + SHARD_PORT_STEP * (shard - 1) }) as MemberName;
+/** Says which of a member's servers is meant. Within one shard, a member's name identifies its server. */
+export interface ServerScope {
+  readonly list: Pick<MemberList, 'isCluster'>;
+  /** Only with `--shards`. */
+  readonly shard?: { readonly number: number };
+}
+
+/** The address of a member's server for clients and replicas. */
+export function serverAddress(member: MemberName, scope: ServerScope): HostAndPort {
+  const { host, port } = addressOf(member, 'clients');
+  return { host, port: port + serverPortOffset(scope) };
+}
+
+/** The inverse of {@link serverAddress}. */
+export function memberAt({ host, port }: HostAndPort, scope: ServerScope): MemberName {
+  return formatAddress({ host, port: port - serverPortOffset(scope) }) as MemberName;
+}
+
+function serverPortOffset({ list, shard }: ServerScope): number {
+  return shard === undefined && list.isCluster ? PORT_OFFSETS.clients : shardPortOffset(shard?.number ?? 1);
+}
+
+function shardPortOffset(shard: number): number {
+  return PORT_OFFSETS.server + SHARD_PORT_STEP * (shard - 1);
+}
+
+/**
+ * The name by which servers know each other (`durable-name`): with `--shards` the server's address, and otherwise its member's name.
+ * @param shard its number, from 1
+ */
+export function serverName(member: MemberName, shard: number | undefined): string {
+  if (shard === undefined) return member;
+  const { host, port } = addressOf(member, 'clients');
+  return formatAddress({ host, port: port + shardPortOffset(shard) });
+}
+
+/** The inverse of {@link serverName}; null if no member can have such a server. */
+export function memberOfServer(server: string, shard: number | undefined): MemberName | null {
+  const address = shard === undefined ? null : parseAddress(server);
+  const name =
+    address === null
+      ? server
+      : formatAddress({ ...address, port: address.port - shardPortOffset(shard ?? 1) });
+  return isMemberName(name) ? name : null;
 }
 
 /** The ports of a shard's server: for clients and replicas, and for the cluster bus. */
 export function shardPorts(member: MemberName, shard: number): [server: number, bus: number] {
-  const port = addressOf(member, 'server').port + SHARD_PORT_STEP * (shard - 1);
+  const port = addressOf(member, 'clients').port + shardPortOffset(shard);
   return [port, port + SHARD_BUS_OFFSET];
 }
 
@@ -145,8 +185,8 @@ export function problemOfList(list: MemberList): string | null {
     return `the number of shards must be from 1 to ${MAX_SHARDS}`;
   if (isSharded(list) && names.length < SHARD_SIZE)
     return `--shards needs ${SHARD_SIZE} members or more; the list has ${names.length}`;
-  if (isCluster && !isSharded(list) && names.length < LEAST_CLUSTER_SIZE)
-    return `a cluster needs ${LEAST_CLUSTER_SIZE} members or more, for three shards of three; the list has ${names.length}`;
+  if (isCluster && !isSharded(list) && names.length < MIN_CLUSTER_SIZE)
+    return `a cluster needs ${MIN_CLUSTER_SIZE} members or more, for three shards of three; the list has ${names.length}`;
   const owners = new Map<string, MemberName>();
   for (const name of names) {
     if (shardCount !== undefined && !isMemberName(serverName(name, shardCount)))

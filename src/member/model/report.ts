@@ -1,293 +1,194 @@
-/** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
+/**
+ * The description that a member gives of itself and of its servers. All decisions of a member rest on these reports.
+ * All names in them are those of members. peers/report-format.ts has the format in which they are sent.
+ */
 import * as v from 'valibot';
-import { quarantinedCallShape, type QuarantinedCall } from '../../instance/administration/protocol.js';
-import type { HostAndPort } from '../../client/address.js';
-import { VOTER_STATES, WAIT_REASONS, type VoterState, type Wait } from '../../failover/durable/wait.js';
+import { quarantinedCallShape } from '../../instance/administration/protocol.js';
+import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait.js';
 import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape, type Shaped } from '../../base/platform/json-shapes.js';
 import {
+  isSameShard,
   layoutShape,
   layoutVoteShape,
+  shardedLayoutOf,
   shardIdFields,
-  type Layout,
-  type LayoutVote,
+  type ShardedLayout,
   type ShardId,
 } from './layout.js';
-import { memberName, type MemberList, type MemberName } from './member-list.js';
+import { memberName } from './member-list.js';
 import { noteShape, type Note } from './note-kinds.js';
 
 export type { Layout, Shard } from './layout.js';
 
-/** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
-export interface GroupSize {
-  /** `min-replicas-to-acknowledge` */
-  readonly acknowledgements: number;
-  /** The majority of the list. 0.4.0 accepts no report without it. */
-  readonly quorum: number;
-}
+const names = v.array(memberName);
+const flag = v.optional(v.boolean());
+const addressFields = { host: v.string(), port: v.pipe(count, v.maxValue(65_535)) };
 
 /** The facts that all members of a group share. */
-export interface Group {
-  readonly id: string;
+export const groupShape = v.object({
+  id: hex,
   /** The first master. */
-  readonly founder: MemberName;
-  readonly size: GroupSize;
-  readonly layout: Layout | null;
-}
+  founder: memberName,
+  /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
+  size: v.object({
+    /** `min-replicas-to-acknowledge` */
+    acknowledgements: count,
+    /** The majority of the list. 0.4.0 accepts no report without it. */
+    quorum: count,
+  }),
+  layout: v.nullable(layoutShape),
+});
+export type Group = Shaped<typeof groupShape>;
+export type GroupSize = Group['size'];
 
-export interface AwaitedMember {
-  readonly name: MemberName;
-  readonly state: VoterState;
-  readonly isWitness?: boolean;
-}
+const waitShape = v.object({
+  reason: v.picklist(WAIT_REASONS),
+  voters: v.array(v.object({ name: memberName, state: v.picklist(VOTER_STATES), isWitness: flag })),
+  needsVoters: v.boolean(),
+});
+export type ServerWait = Shaped<typeof waitShape>;
+export type AwaitedMember = ServerWait['voters'][number];
 
-export type ServerWait = Wait<AwaitedMember>;
-
-/** A data server that answers and has loaded its data. */
-export interface ServerView {
+/** What a server says of itself when it answers and has loaded its data. Its claims to a role may be stale (decisions/shard-view.ts). */
+export const serverViewShape = v.object({
   /** Null for a master. */
-  readonly master: MemberName | null;
+  master: v.nullable(memberName),
   /** A master that may take writes as soon as it has enough replicas. */
-  readonly isLeading: boolean;
-  /** It is the master with enough replicas, or a replica that has all data and counts. */
-  readonly counts: boolean;
-  /** Its own reason why it neither takes writes nor follows a master. Absent in 0.3.0. */
-  readonly wait?: ServerWait;
+  isLeading: v.boolean(),
+  /** It is the master with enough replicas, or a replica that has all data and whose acknowledgements count. */
+  isInSync: v.boolean(),
+  /** Its own reason why it neither takes writes nor follows a master. A later release may have more reasons. */
+  wait: v.fallback(v.optional(waitShape), undefined),
   /** It may lack writes that it has acknowledged, as after a power failure. */
-  readonly isRecovering?: boolean;
-  readonly acknowledgements: number;
+  isRecovering: flag,
+  acknowledgements: count,
   /** The members that its latest record names, whether or not that is committed. */
-  readonly recorded?: readonly MemberName[];
+  recorded: v.optional(names),
   /** From a leader whose committed record has a list: that list, and the members with a vote. */
-  readonly committed?: { readonly list: readonly MemberName[]; readonly voters: readonly MemberName[] };
+  committed: v.optional(v.object({ list: names, voters: names })),
   /** The term and the offset order the histories of a durable group. */
-  readonly term: number;
-  readonly termOwner?: string;
-  readonly offset: number;
-  readonly node: NodeState | null;
+  term: count,
+  termOwner: v.optional(hex),
+  offset: count,
+  /** Only in a cluster. */
+  node: v.nullable(v.object({ id: hex, slots: count })),
   /** Its master refuses connections, or has been silent for the timeout. */
-  readonly lostMaster?: 'refused' | 'silent';
-  /** The rest is only shown to Sentinel clients. Absent in 0.3.0. */
-  readonly runId?: string;
-  readonly priority?: number;
-  readonly isMasterMachineSilent?: boolean;
-  readonly isHidden?: boolean;
-  readonly isLinkUp?: boolean;
-  readonly isWholeVoter?: boolean;
-  readonly answersNeeded?: number;
-  readonly refusal?: string;
-  readonly outsideReplicas?: readonly HostAndPort[];
-}
-
-export interface NodeState {
-  readonly id: string;
-  readonly slots: number;
-}
+  lostMaster: v.optional(v.picklist(['refused', 'silent'])),
+  // The rest is only shown to Sentinel clients. Absent in 0.3.0.
+  runId: v.optional(hex),
+  priority: v.optional(count),
+  isMasterMachineSilent: flag,
+  isHidden: flag,
+  isLinkUp: flag,
+  isWholeVoter: flag,
+  answersNeeded: v.optional(count),
+  refusal: v.optional(v.string()),
+  outsideReplicas: v.optional(v.array(v.object(addressFields))),
+});
+export type ServerView = Shaped<typeof serverViewShape>;
 
 /** The master that a member names to its proxy and to Sentinel clients (decisions/announcement.ts). */
-export interface Announcement {
-  readonly master: MemberName;
-  readonly epoch: number;
+const announcementShape = v.object({
+  master: memberName,
+  epoch: count,
   /** The term that the epoch stands for. Absent if a sentinel has chosen the epoch. */
-  readonly term?: number;
-}
+  term: v.optional(count),
+});
+export type Announcement = Shaped<typeof announcementShape>;
 
 /** An external replica, with the address under which it has followed each master. */
-export interface KnownReplica extends HostAndPort {
-  readonly aliases: readonly (readonly [master: MemberName, address: string])[];
-}
+const knownReplicaShape = v.object({ aliases: v.array(v.tuple([memberName, v.string()])), ...addressFields });
+export type KnownReplica = Shaped<typeof knownReplicaShape>;
 
 /** The state of a member's port for Sentinel clients. */
-export interface SentinelView extends Announcement {
+const sentinelViewShape = v.object({
+  ...announcementShape.entries,
   /** Absent in 0.3.0, whose members run a sentinel. */
-  readonly id?: string;
+  id: v.optional(hex),
   /** The members whose server, and those whose port, it shows as up. */
-  readonly servers: readonly MemberName[];
-  readonly sentinels: readonly MemberName[];
+  servers: names,
+  sentinels: names,
   /** Absent in 0.4.0. */
-  readonly externalReplicas?: readonly KnownReplica[];
-}
+  externalReplicas: v.optional(v.array(knownReplicaShape)),
+});
+export type SentinelView = Shaped<typeof sentinelViewShape>;
 
-/** The reason why a member does not do its share, with the next step. */
-export interface Trouble {
-  readonly title: string;
-  readonly text: string;
-  readonly command: string | null;
+/** The reason why a member or a server does not do its share, with the next step. */
+const troubleShape = v.object({
+  title: v.string(),
+  text: v.string(),
+  command: v.nullable(v.string()),
   /** The member fixes it by itself, if the others work. */
-  readonly isRepairable?: boolean;
-}
+  isRepairable: flag,
+});
+export type Trouble = Shaped<typeof troubleShape>;
 
-export interface Run {
-  readonly name: MemberName;
-  readonly runId: string;
-}
+const appliedLedgerFields = {
+  /** The digest of the ledger, when that is on disk and in force at the server. */
+  appliedLedger: v.nullable(hex),
+  /** The server may lack an acknowledged change. */
+  isInDoubt: v.boolean(),
+};
 
 /** A member's share in the users, settings and secret of its group (access/). */
-export interface AccessReport {
+const accessShape = v.object({
   /** The digest of the ledger, which changes when the others have to fetch it. */
-  readonly ledger: string;
-  /** The same digest, when the ledger is on disk and in force at the server. */
-  readonly appliedLedger: string | null;
-  readonly isInformed: boolean;
-  /** The server may lack an acknowledged change. */
-  readonly isInDoubt: boolean;
+  ledger: hex,
+  ...appliedLedgerFields,
+  isInformed: v.boolean(),
   /** The fingerprint of each user and directive of the group in `--config`; null if no server has read that file. */
-  readonly files: readonly (readonly [subject: string, fingerprint: string])[] | null;
+  files: v.nullable(v.array(v.strictTuple([v.string(), hex]))),
   /** The stamp of the keyring, and the same one when the parts have its passwords. */
-  readonly keyring: string;
-  readonly appliedKeyring: string | null;
-  readonly isChangingSecret: boolean;
+  keyring: hex,
+  appliedKeyring: v.nullable(hex),
+  isChangingSecret: v.boolean(),
   /** The member's settings have a password that the group has given up. */
-  readonly hasOldPassword: boolean;
+  hasOldPassword: v.boolean(),
   /** The passwords of the members have differed for longer than a rotation takes. */
-  readonly arePasswordsDisputed?: boolean;
+  arePasswordsDisputed: flag,
   /** The member has `--clients-without-password`. */
-  readonly isOpenToClients?: boolean;
-}
+  isOpenToClients: flag,
+});
+export type AccessReport = Shaped<typeof accessShape>;
 
 export const WEAKNESSES = ['cpu', 'disk', 'distance', 'link', 'clock'] as const;
 export type Weakness = (typeof WEAKNESSES)[number];
 
-const LINK_STATES = ['up', 'late', 'down'] as const;
-
 /** The link from a member to the server of another one (fitness/link-probe.ts). */
-export interface LinkReport {
-  readonly name: MemberName;
-  readonly state: (typeof LINK_STATES)[number];
+const linkShape = v.object({
+  name: memberName,
+  state: v.picklist(['up', 'late', 'down']),
   /** The recent stalls, up to the number that is conclusive, and the time that they add to the average probe. */
-  readonly stalls: number;
-  readonly delayMs: number;
-}
+  stalls: count,
+  delayMs: v.number(),
+});
+export type LinkReport = Shaped<typeof linkShape>;
 
-/** The facts by which members compare each other as masters (decisions/fitness.ts). */
-export interface Fitness {
-  /** The usual wait for the CPU, an fsync, answers of most copies and lost packets, and the error of the clock; 0 if it is too short to matter. */
-  readonly delaysMs: Readonly<Record<Weakness, number>>;
+/** The facts by which members compare their servers as masters (decisions/fitness.ts). */
+const fitnessShape = v.object({
+  /** The usual wait for the CPU, an fsync, most replicas and lost packets, and the error of the clock; 0 if it is too short to matter. */
+  delaysMs: v.object({
+    cpu: count,
+    disk: count,
+    distance: count,
+    // 0.4.0 lacks these two.
+    link: v.fallback(count, 0),
+    clock: v.fallback(count, 0),
+  }),
   /** `replica-priority`; 0 if the server cannot take over. */
-  readonly priority: number;
-  readonly isInPreferredZone: boolean;
-  /** The member has handed over for this reason, and gets the role back only by an election or an order. */
-  readonly yieldedFor?: Weakness;
+  priority: count,
+  isInPreferredZone: v.boolean(),
+  /** It has switched over for this reason, and gets the role back only by an election or a command. A later release may have more reasons. */
+  yieldedFor: v.fallback(v.optional(v.picklist(WEAKNESSES)), undefined),
   /** The links that have had a problem. Absent in 0.4.0. */
-  readonly links?: readonly LinkReport[];
+  links: v.optional(v.array(linkShape)),
   /** The group's time minus that of this machine, if it is known. */
-  readonly clockCorrectionMs?: number;
-}
-
-export interface Report {
-  readonly name: MemberName;
-  /** Stays as long as the member's folder. */
-  readonly id: string;
-  /** New at each start. */
-  readonly runId: string;
-  /** The last addresses of the other members' hosts. */
-  readonly addresses?: readonly (readonly [host: string, addresses: readonly string[]])[];
-  readonly list: MemberList;
-  /** The names of the last list on which all its members have agreed. Absent in 0.2.0. */
-  readonly agreedNames?: readonly MemberName[];
-  /** The name that the folder had, if it was copied or moved. */
-  readonly formerName?: MemberName;
-  /** The runs that answer this member under these names. Absent in 0.2.0. */
-  readonly reachedRuns?: readonly Run[];
-  readonly trouble?: Trouble;
-  readonly hasFailingDisk?: boolean;
-  readonly isFsyncOverdue?: boolean;
-  readonly hasDamagedFiles?: boolean;
-  readonly zone: string;
-  /** The text of `--machine`. */
-  readonly machine?: string;
-  readonly shardLabel: string;
-  readonly group: Group | null;
-  /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
-  readonly roster: string | null;
-  /** Before the formation any data, and afterwards those of the group. */
-  readonly hasData: boolean;
-  /** The member can vote in this job alone. Absent if its folder still has a vote from the other one. */
-  readonly onlyJob?: 'copy' | 'witness';
-  /** The member has `--replicate-from`, and the move has not ended. */
-  readonly hasSource: boolean;
-  /** The SHA-256 of each password in this member's own settings. */
-  readonly passwordHashes: readonly string[];
-  /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
-  readonly phase: 'running' | 'retired' | 'stopping';
-  readonly isReady: boolean;
-  /** The member was asked to stop, and waits for its turn (decisions/stop-turn.ts). */
-  readonly isLeaving?: boolean;
-  readonly server: ServerView | null;
-  readonly sentinel: SentinelView | null;
-  /** Sentences about all that the member waits for or objects to. */
-  readonly notes: readonly string[];
-  /** The same with kinds and fields. Absent in 0.2.0. */
-  readonly typedNotes?: readonly Note[];
-  /** Absent in releases whose members keep no users and settings for the group. */
-  readonly access?: AccessReport;
-  /** The directives that have a value for the whole group. */
-  readonly changedSettings?: readonly string[];
-  /** Always true from 0.4.0 on, whose dashboard and backup wait for it. */
-  readonly hasObserverUser?: boolean;
-  /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a member is not watched. */
-  readonly silenceLimitMs?: number;
-  /** Only with `--backup`. */
-  readonly backup?: BackupReport;
-  /** The last command that has stalled the server, for some minutes. */
-  readonly stall?: StallReport;
-  readonly overload?: OverloadReport;
-  /** Set while the server runs a slow command within the busy timeout. Each change shows that it still does. */
-  readonly busyHeartbeat?: number;
-  /** The calls that have stalled this member's server, and that all servers refuse. */
-  readonly quarantine?: readonly QuarantinedCall[];
-  /** Changes with the slow log of its server, so that the others fetch the news at once. */
-  readonly slowLogSerial?: number;
-  /** Absent in 0.3.0. */
-  readonly fitness?: Fitness;
-  /** Only with `--shards`, and then {@link server} is null. See server-reports.ts. */
-  readonly servers?: readonly ShardServerReport[];
-  readonly layoutVote?: LayoutVote;
-}
-
-/** The fields of a report that exist once for each server. */
-export type ServerReport = Pick<
-  Report,
-  | 'server'
-  | 'hasData'
-  | 'isReady'
-  | 'trouble'
-  | 'hasFailingDisk'
-  | 'isFsyncOverdue'
-  | 'hasDamagedFiles'
-  | 'typedNotes'
-  | 'silenceLimitMs'
-  | 'stall'
-  | 'overload'
-  | 'busyHeartbeat'
-  | 'quarantine'
-  | 'fitness'
->;
-
-/** The names in it are those of servers (`serverName`). */
-export interface ShardServerReport extends ServerReport, Pick<AccessReport, 'appliedLedger' | 'isInDoubt'> {
-  readonly shard: ShardId;
-}
-
-const names = v.array(memberName);
-const addressFields = { host: v.string(), port: v.pipe(count, v.maxValue(65_535)) };
-
-export const groupShape: Shape<Group> = v.object({
-  id: hex,
-  founder: memberName,
-  size: v.object({ acknowledgements: count, quorum: count }),
-  layout: v.nullable(layoutShape),
+  clockCorrectionMs: v.optional(v.pipe(v.number(), v.safeInteger())),
 });
-
-const waitShape: Shape<ServerWait> = v.object({
-  reason: v.picklist(WAIT_REASONS),
-  voters: v.array(
-    v.object({ name: memberName, state: v.picklist(VOTER_STATES), isWitness: v.optional(v.boolean()) }),
-  ),
-  needsVoters: v.boolean(),
-});
+export type Fitness = Shaped<typeof fitnessShape>;
 
 const backupShape: Shape<BackupReport> = v.object({
   place: v.string(),
@@ -312,143 +213,113 @@ const overloadShape: Shape<OverloadReport> = v.object({
   sinceMs: count,
 });
 
-const fitnessShape: Shape<Fitness> = v.object({
-  delaysMs: v.object({
-    cpu: count,
-    disk: count,
-    distance: count,
-    // 0.4.0 lacks these two.
-    link: v.fallback(count, 0),
-    clock: v.fallback(count, 0),
-  }),
-  links: v.optional(
-    v.array(
-      v.object({ name: memberName, state: v.picklist(LINK_STATES), stalls: count, delayMs: v.number() }),
-    ),
-  ),
-  clockCorrectionMs: v.optional(v.pipe(v.number(), v.safeInteger())),
-  priority: count,
-  isInPreferredZone: v.boolean(),
-  // A later release may have more reasons.
-  yieldedFor: v.fallback(v.optional(v.picklist(WEAKNESSES)), undefined),
-});
-
-const accessShape: Shape<AccessReport> = v.object({
-  ledger: hex,
-  appliedLedger: v.nullable(hex),
-  isInformed: v.boolean(),
-  isInDoubt: v.boolean(),
-  files: v.nullable(v.array(v.strictTuple([v.string(), hex]))),
-  keyring: hex,
-  appliedKeyring: v.nullable(hex),
-  isChangingSecret: v.boolean(),
-  hasOldPassword: v.boolean(),
-  arePasswordsDisputed: v.optional(v.boolean()),
-  isOpenToClients: v.optional(v.boolean()),
-});
-
-const serverFields = {
-  hasData: v.boolean(),
+/** A member has these as a whole, and so has each of its servers. */
+const conditionFields = {
   isReady: v.boolean(),
+  trouble: v.optional(troubleShape),
+  hasFailingDisk: flag,
+  hasDamagedFiles: flag,
+  /** All that it waits for or objects to. Absent in 0.2.0. */
   typedNotes: v.optional(v.array(noteShape)),
-  silenceLimitMs: v.optional(count),
-  fitness: v.optional(fitnessShape),
-  trouble: v.optional(
-    v.object({
-      title: v.string(),
-      text: v.string(),
-      command: v.nullable(v.string()),
-      isRepairable: v.optional(v.boolean()),
-    }),
-  ),
-  hasFailingDisk: v.optional(v.boolean()),
-  isFsyncOverdue: v.optional(v.boolean()),
-  hasDamagedFiles: v.optional(v.boolean()),
-  server: v.nullable(
-    v.object({
-      master: v.nullable(memberName),
-      isLeading: v.boolean(),
-      counts: v.boolean(),
-      // A later release may have more reasons.
-      wait: v.fallback(v.optional(waitShape), undefined),
-      isRecovering: v.optional(v.boolean()),
-      recorded: v.optional(names),
-      committed: v.optional(v.object({ list: names, voters: names })),
-      acknowledgements: count,
-      term: count,
-      termOwner: v.optional(hex),
-      offset: count,
-      lostMaster: v.optional(v.picklist(['refused', 'silent'])),
-      runId: v.optional(hex),
-      priority: v.optional(count),
-      isMasterMachineSilent: v.optional(v.boolean()),
-      isHidden: v.optional(v.boolean()),
-      isLinkUp: v.optional(v.boolean()),
-      isWholeVoter: v.optional(v.boolean()),
-      answersNeeded: v.optional(count),
-      refusal: v.optional(v.string()),
-      outsideReplicas: v.optional(v.array(v.object(addressFields))),
-      node: v.nullable(v.object({ id: hex, slots: count })),
-    }),
-  ),
-  stall: v.optional(stallShape),
-  // A later release may have more causes.
-  overload: v.fallback(v.optional(overloadShape), undefined),
-  busyHeartbeat: v.optional(count),
-  quarantine: v.optional(v.array(quarantinedCallShape)),
 };
 
-export const reportShape: Shape<Report> = v.object({
+/** The record of one server. A witness has one without a view, because it votes and measures links like a server. */
+export const serverReportShape = v.object({
+  /** The member that runs it. */
   name: memberName,
+  /** Only with `--shards`. */
+  shard: v.optional(v.object(shardIdFields)),
+  view: v.nullable(serverViewShape),
+  /** Before the formation any data, and afterwards those of its shard. */
+  hasData: v.boolean(),
+  ...conditionFields,
+  ...appliedLedgerFields,
+  isFsyncOverdue: flag,
+  /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a machine is not watched. */
+  silenceLimitMs: v.optional(count),
+  /** The last command that has stalled the server, for some minutes. */
+  stall: v.optional(stallShape),
+  /** A later release may have more causes. */
+  overload: v.fallback(v.optional(overloadShape), undefined),
+  /** Set while the server runs a slow command within the busy timeout. Each change shows that it still does. */
+  busyHeartbeat: v.optional(count),
+  /** The calls that have stalled this server, and that all servers refuse. */
+  quarantine: v.optional(v.array(quarantinedCallShape)),
+  /** Absent in 0.3.0. */
+  fitness: v.optional(fitnessShape),
+});
+export type ServerReport = Shaped<typeof serverReportShape>;
+
+export const reportShape = v.object({
+  name: memberName,
+  /** Stays as long as the member's directory. */
   id: hex,
+  /** New at each start. */
   runId: hex,
-  list: v.object({ names: names, witnesses: names, isCluster: v.boolean(), shardCount: v.optional(count) }),
-  agreedNames: v.optional(names),
-  formerName: v.optional(memberName),
+  /** The last addresses of the other members' hosts. */
   addresses: v.optional(v.array(v.tuple([v.string(), v.array(v.string())]))),
+  list: v.object({ names, witnesses: names, isCluster: v.boolean(), shardCount: v.optional(count) }),
+  /** The names of the last list on which all its members have agreed. Absent at a new member, and in 0.2.0. */
+  agreedNames: v.optional(names),
+  /** The name that the directory had, if it was copied or moved. */
+  formerName: v.optional(memberName),
+  /** The runs that answer this member under these names. Absent in 0.2.0. */
   reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
   zone: v.string(),
+  /** The text of `--machine`. */
   machine: v.optional(v.string()),
   shardLabel: v.string(),
   group: v.nullable(groupShape),
+  /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
   roster: v.nullable(hex),
+  /** The member can vote in this job alone. Absent if its directory still has a vote from the other one. */
   onlyJob: v.optional(v.picklist(['copy', 'witness'])),
+  /** The member has `--replicate-from`, and the move has not ended. */
   hasSource: v.boolean(),
+  /** The SHA-256 of each password in this member's own settings. */
   passwordHashes: v.array(hex),
+  /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),
-  isLeaving: v.optional(v.boolean()),
-  sentinel: v.nullable(
-    v.object({
-      master: memberName,
-      epoch: count,
-      term: v.optional(count),
-      id: v.optional(hex),
-      servers: names,
-      sentinels: names,
-      externalReplicas: v.optional(
-        v.array(v.object({ aliases: v.array(v.tuple([memberName, v.string()])), ...addressFields })),
-      ),
-    }),
-  ),
+  ...conditionFields,
+  /** The member was asked to stop, and waits for its turn (decisions/stop-turn.ts). */
+  isLeaving: flag,
+  /** One for each shard on this machine with `--shards`, and otherwise exactly one. */
+  servers: v.array(serverReportShape),
+  sentinel: v.nullable(sentinelViewShape),
+  /** The sentences of `typedNotes`. */
   notes: v.array(v.string()),
+  /** Absent in releases whose members keep no users and settings for the group. */
   access: v.optional(accessShape),
+  /** The directives that have a value for the whole group. */
   changedSettings: v.optional(v.array(v.string())),
-  hasObserverUser: v.optional(v.boolean()),
+  /** Always true from 0.4.0 on, whose dashboard and backup wait for it. */
+  hasObserverUser: flag,
+  /** Only with `--backup`. */
   backup: v.optional(backupShape),
+  /** Changes with the slow log of its servers, so that the others fetch the news immediately. */
   slowLogSerial: v.optional(count),
-  ...serverFields,
-  servers: v.optional(
-    v.array(
-      v.object({
-        shard: v.object(shardIdFields),
-        appliedLedger: v.nullable(hex),
-        isInDoubt: v.boolean(),
-        ...serverFields,
-      }),
-    ),
-  ),
   layoutVote: v.optional(layoutVoteShape),
 });
+export type Report = Shaped<typeof reportShape>;
+
+/** The member's server of this shard. Without `--shards` a member has one server, and a shard has no id. */
+export function serverIn(report: Report | undefined, shard?: ShardId): ServerReport | undefined {
+  return report?.servers.find((server) => isSameShard(server.shard, shard));
+}
+
+/** The newest layout in these reports; null without `--shards`, and before the formation. */
+export function newestLayoutIn(reports: readonly Report[]): ShardedLayout | null {
+  const layouts = reports.flatMap(({ group }) => shardedLayoutOf(group) ?? []);
+  return layouts.sort((a, b) => b.version - a.version).at(0) ?? null;
+}
+
+export function hasData({ servers }: Report): boolean {
+  return servers.some((server) => server.hasData);
+}
+
+export function hasSlots({ view }: ServerReport): boolean {
+  return (view?.node?.slots ?? 0) > 0;
+}
 
 export function noteOf({ text, command, isRepairable }: Trouble): Note {
   return { kind: isRepairable === true ? 'repairable' : 'problem', text, command: command ?? undefined };

@@ -2,8 +2,7 @@
 import * as v from 'valibot';
 import { count, hex } from '../../base/platform/json-shapes.js';
 import { memberName } from './member-list.js';
-import { stallShape, type Report } from './report.js';
-import { reportForShard } from './server-reports.js';
+import { stallShape, type Report, type ServerReport } from './report.js';
 
 const slowServerShape = v.object({
   name: memberName,
@@ -39,24 +38,19 @@ export function routingOf(
     announcement: sentinel && { master: sentinel.master, epoch: sentinel.epoch },
     isReliable: hasMajority && phase === 'running',
     downAfterMs,
-    slowServers: slowServersIn(all),
+    slowServers: slowServersIn(all.flatMap(({ servers }) => servers)),
     passwordHashes: [...new Set(all.flatMap(({ passwordHashes }) => passwordHashes))].sort(),
   };
 }
 
-export function slowServersIn(reports: readonly Report[]): Routing['slowServers'] {
-  return reports
-    .flatMap(
-      (report) =>
-        report.servers?.flatMap(({ shard, server, stall, busyHeartbeat }) =>
-          server !== null && (stall ?? busyHeartbeat) !== undefined ? reportForShard(report, shard) : [],
-        ) ?? report,
-    )
-    .map(({ name, stall, busyHeartbeat, list, server }) => ({
-      name,
-      nodeId: list.isCluster ? server?.node?.id : undefined,
-      stall: stall?.outcome === 'running' ? stall : undefined,
-      isBusy: busyHeartbeat !== undefined,
-    }))
-    .filter(({ stall, isBusy }) => stall !== undefined || isBusy);
+export function slowServersIn(servers: readonly ServerReport[]): Routing['slowServers'] {
+  return servers.flatMap(({ name, shard, view, stall, busyHeartbeat }) => {
+    const running = stall?.outcome === 'running' ? stall : undefined;
+    const isBusy = busyHeartbeat !== undefined;
+    // A proxy finds the server of a shard only by its node id.
+    const isKnown = shard === undefined || view !== null;
+    return isKnown && (running !== undefined || isBusy)
+      ? { name, nodeId: view?.node?.id, stall: running, isBusy }
+      : [];
+  });
 }

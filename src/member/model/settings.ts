@@ -38,8 +38,8 @@ export interface MemberSettings extends AccessSettings {
   /** The list of `--members-file` at this moment. It is that of a cluster, and has this member. */
   readonly presentList?: () => MemberList;
   readonly self: MemberName;
-  /** Only in the settings of one shard's server, whose name and directory replace the member's (supervision/shard-servers.ts). */
-  readonly shardName?: string;
+  /** Only in the settings of one shard's server, whose directory replaces the member's (supervision/shard-server.ts). */
+  readonly shard?: ShardId;
   /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
   readonly machineAddresses?: readonly string[];
   /** An absolute path. */

@@ -13,8 +13,9 @@ import {
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
 import { memberName, type MemberName } from './member-list.js';
 
+/** `member` is the `serverName`. */
 const entryShape = v.object({ member: memberName, runId: hex, ...slowCommandFields });
-type Entry = SlowLogNews['entries'][number] & { readonly member: MemberName; readonly runId: string };
+type Entry = SlowLogNews['entries'][number] & { readonly member: string; readonly runId: string };
 
 interface SlowLog {
   readonly generation: number;
@@ -47,7 +48,7 @@ export class GroupSlowLog {
   private log: SlowLog = { generation: 0, entries: [] };
   private readonly serials = new WeakMap<Entry, number>();
   private readonly cursors = new Map<MemberName, string>();
-  private readonly servers = new Map<MemberName, { runId: string; resets: number; lastId: number }>();
+  private readonly servers = new Map<string, { runId: string; resets: number; lastId: number }>();
 
   constructor(
     private readonly self: MemberName,
@@ -55,7 +56,7 @@ export class GroupSlowLog {
   ) {}
 
   /** The same news may come again. */
-  takeOwn(news: SlowLogNews | null, server = this.self): void {
+  takeOwn(news: SlowLogNews | null, server: string = this.self): void {
     if (news === null) return;
     const { runId, resets } = news;
     const last = this.servers.get(server);

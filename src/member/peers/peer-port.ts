@@ -14,6 +14,7 @@ import {
   formatPong,
   PING,
   requestShape,
+  offsetIn,
   withOffset,
   type PeerAnswer,
   type PeerRequest,
@@ -22,6 +23,7 @@ import {
   type Topic,
 } from './protocol.js';
 import { MachineHeartbeat } from './machine-heartbeat.js';
+import { encodeReport } from './report-format.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 /** A few commands may cross large updates on their way. A peer that sends more does not read its replies. */
@@ -231,7 +233,10 @@ class Visitor implements ConnectionHandler {
     const reportText = report === sent?.report ? sent.reportText : JSON.stringify(withOffset(report, 0));
     this.sent = { report, reportText, rest: withoutReport(answer) };
     const isKnown = hasReport && reportText === sent?.reportText;
-    const message: SentAnswer = isKnown ? { ...answer, report: report.server?.offset ?? 0 } : answer;
+    const message: SentAnswer = {
+      ...answer,
+      report: isKnown ? (offsetIn(report) ?? 0) : encodeReport(report),
+    };
     const body = bytesFromText(JSON.stringify(message));
     return `$${body.length}\r\n${body}\r\n`;
   }

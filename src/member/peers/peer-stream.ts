@@ -23,6 +23,7 @@ import {
   answerIn,
   commandOf,
   MACHINE_HEARTBEAT,
+  offsetIn,
   parsePong,
   PING,
   withOffset,
@@ -230,7 +231,7 @@ export class PeerStream {
     if (isFirst || this.roundTripMs < CLOCK_SAMPLE_LIMIT_MS)
       this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
     if (isFirst && this.owner.topic === undefined) this.owner.onChange();
-    if (pong.offset !== null && pong.offset !== contact.report.server?.offset)
+    if (pong.offset !== null && pong.offset !== offsetIn(contact.report))
       this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
   }
 

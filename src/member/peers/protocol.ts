@@ -26,10 +26,11 @@ import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
-import { reportShape, type Report } from '../model/report.js';
+import { serverIn, type Report } from '../model/report.js';
 import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
+import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
@@ -150,10 +151,10 @@ export const requestShape: Shape<PeerRequest> = v.object({
 });
 
 /** An answer as it is sent. */
-export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | number };
+export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: SentReport | number };
 
 const answerShape: Shape<SentAnswer> = v.object({
-  report: v.union([count, reportShape]),
+  report: v.union([count, sentReportShape]),
   stamp: v.string(),
   streams: v.optional(v.boolean()),
   routing: v.optional(routingShape),
@@ -172,8 +173,14 @@ const answerShape: Shape<SentAnswer> = v.object({
   remarks: v.optional(v.array(v.string())),
 });
 
+/** Only the offset of a member without `--shards` travels apart from its report. */
+export function offsetIn(report: Report): number | undefined {
+  return serverIn(report)?.view?.offset;
+}
+
 export function withOffset(report: Report, offset: number): Report {
-  return { ...report, server: report.server && { ...report.server, offset } };
+  const server = serverIn(report);
+  return server?.view ? { ...report, servers: [{ ...server, view: { ...server.view, offset } }] } : report;
 }
 
 export function commandOf(request: PeerRequest): string[] {
@@ -200,7 +207,7 @@ export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer |
   if (reply instanceof ReplyError) return reply;
   const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
   const sent = answer?.report;
-  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
+  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent && decodeReport(sent);
   return answer && report
     ? { ...answer, report }
     : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');

@@ -3,15 +3,16 @@ import { join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
+import { isCopySpare, otherCopies, successorOfFailingMaster } from '../decisions/repair.js';
 import { DiskCheck } from '../directory/disk-check.js';
 import type { Folder } from '../directory/folder.js';
-import { addressOf, isSharded } from '../model/member-list.js';
+import { serverAddress } from '../model/member-list.js';
 import type { Trouble } from '../model/report.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { ServerViews } from '../decisions/server-views.js';
+import type { LocalView } from '../decisions/local-view.js';
 import type { ServerFiles } from '../directory/server-files.js';
+import { hostsOf } from '../model/layout.js';
 import {
   DISK_SWITCHOVER_RETRY_MS,
   ELECTION_MS,
@@ -45,7 +46,7 @@ export class Repair {
   private confirmedAtMs = -Infinity;
   private retryMs = RETRY_MS;
   private retryAtMs = 0;
-  private nextHandOverMs = -Infinity;
+  private nextSwitchoverMs = -Infinity;
   private isLogFailing = false;
   private hasOtherCopies: boolean;
 
@@ -152,7 +153,8 @@ export class Repair {
     return false;
   }
 
-  reconcile(groupView: GroupView, server: ServerProcess | null, hasAllParts: boolean): void {
+  reconcile(local: LocalView, server: ServerProcess | null, hasAllParts: boolean): void {
+    const { groupView } = local;
     const view = server?.view ?? null;
     this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
     this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
@@ -160,7 +162,7 @@ export class Repair {
     if (server === null) this.setAside(groupView);
     else if (view !== null) {
       this.damage = null;
-      this.handOver(groupView, server);
+      this.switchOver(local, server);
     } else if (this.nowMs < this.retryAtMs) this.setAside(groupView);
   }
 
@@ -171,16 +173,22 @@ export class Repair {
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
     // A member's corrupt state costs the data of all its shards.
-    const views = new ServerViews(groupView).own;
-    this.hasOtherCopies = views.some((view) => otherCopies(view).length > 0);
+    const isOfAllShards = settings.shard === undefined && settings.list.shardCount !== undefined;
+    const shards = groupView.shards.filter((shard) =>
+      isOfAllShards && shard.named !== undefined
+        ? hostsOf(shard.named).includes(settings.self)
+        : shard === groupView.shardOf({ name: settings.self, shard: settings.shard }),
+    );
+    this.hasOtherCopies = shards.some((shard) => otherCopies(groupView, shard).length > 0);
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
     const copy = {
-      promisedTerm: isSharded(settings.list) ? null : files.promisedTerm,
+      promisedTerm: isOfAllShards ? null : files.promisedTerm,
       keepsVote: !damage.paths.includes(serverFiles.groupFilePath),
       isLasting: this.confirmedAtMs - this.damagedSinceMs >= READ_ERROR_MS,
     };
     if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
-    if (!isWitness && !isSpareNode && !views.every((view) => isCopySpare(view, copy))) return false;
+    if (!isWitness && !isSpareNode && !shards.every((shard) => isCopySpare(groupView, shard, copy)))
+      return false;
     try {
       const target = files.setAside(damage);
       log.warning(
@@ -196,17 +204,15 @@ export class Repair {
     return true;
   }
 
-  private handOver(groupView: GroupView, server: ServerProcess): void {
-    const { own, list } = groupView;
-    // In a cluster the successor gives the order.
-    const master = list.isCluster
-      ? groupView.others.find((other) => successorOf(groupView, other) === own)
-      : own;
-    const successor = master === undefined ? null : successorOf(groupView, master);
-    if (successor === null || this.nowMs < this.nextHandOverMs) return;
-    this.nextHandOverMs = this.nowMs + DISK_SWITCHOVER_RETRY_MS;
+  private switchOver({ groupView, shard, own }: LocalView, server: ServerProcess): void {
+    const { list } = groupView;
+    const successor = successorOfFailingMaster(groupView, shard);
+    // In a cluster the successor sends the command.
+    const sender = list.isCluster ? successor : shard.master;
+    if (successor === null || sender?.name !== own.name || this.nowMs < this.nextSwitchoverMs) return;
+    this.nextSwitchoverMs = this.nowMs + DISK_SWITCHOVER_RETRY_MS;
     this.context.log.warning(`The master cannot write to its disk. Switching over to ${successor.name}.`);
-    const { host, port } = addressOf(successor.name, 'server');
+    const { host, port } = serverAddress(successor.name, this.context.settings);
     server.order(
       list.isCluster
         ? ['CLUSTER', 'FAILOVER']

@@ -61,7 +61,7 @@ export class Announcer {
     const own = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
     this.proven = null;
     const others = announcementsIn(groupView.others);
-    const { leader } = groupView.shard;
+    const { leader } = groupView.shards[0];
     const next = nextAnnouncement(own, others, leader);
     if (!isSameAnnouncement(next, this.current)) this.current = next;
     const known = [next, ...others];

@@ -96,7 +96,7 @@ function durableFields({ groupView }: ShownGroup, view: ServerView): Fields {
 }
 
 function isWholeVoter(view: ServerView): boolean {
-  return view.isWholeVoter ?? view.counts;
+  return view.isWholeVoter ?? view.isInSync;
 }
 
 type Candidate = ReplicaFacts & { readonly member: MemberName };
@@ -106,13 +106,14 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
   const candidates = group.replicas.map((instance): Candidate => {
     const { name, id, view, downSinceMs, silentSinceMs, unlinkedSinceMs } = instance;
     const report = group.groupView.reportOf(name);
+    const server = group.shard.serverOf(name);
     return {
       member: name,
       name: group.referenceOf(instance).name,
       runId: id,
       priority: view?.priority ?? DEFAULT_PRIORITY,
       isInPreferredZone: report?.zone !== '' && report?.zone === group.settings.preferredZone,
-      handicap: report?.fitness && handicapOf(report.fitness),
+      handicap: server?.fitness && handicapOf(server.fitness),
       offset: BigInt(view?.offset ?? 0),
       suspected: downSinceMs !== null,
       connected: silentSinceMs === null,
@@ -126,10 +127,10 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
           ? null
           : {
               isMember: isWholeVoter(view),
-              hasDiskProblem: report?.hasFailingDisk,
+              hasDiskProblem: server?.hasFailingDisk,
               historyTerm: { number: view.term, owner: (view.termOwner ?? NO_MEMBER) as MemberId },
               // Reports are from different moments, and a master that hands over waits until its successor has all writes.
-              historyOffset: view.counts ? Number.MAX_SAFE_INTEGER : view.offset,
+              historyOffset: view.isInSync ? Number.MAX_SAFE_INTEGER : view.offset,
             },
     };
   });
@@ -145,7 +146,8 @@ export function safetyOf(group: ShownGroup): DurableOutlook | null {
   const answers = group.replicas.filter(
     ({ view, silentSinceMs }) => silentSinceMs === null && view !== null && isWholeVoter(view),
   ).length;
-  const needed = group.master.view?.answersNeeded ?? group.groupView.own.server?.answersNeeded ?? 1;
+  const needed =
+    group.master.view?.answersNeeded ?? group.shard.viewOf(group.groupView.own.name)?.answersNeeded ?? 1;
   if (answers < needed) remarks.unshift(describeRefusal({ kind: 'too-few-members', answers, needed }));
   return { isSafe: answers >= needed && ranked.length > 0, remarks };
 }

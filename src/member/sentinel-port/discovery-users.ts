@@ -16,7 +16,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
 import { loginRules } from '../access/file-users.js';
-import { hasOpenMaster } from '../access/quorums.js';
+import { openMasters } from '../access/quorums.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { PortContext } from './context.js';
@@ -69,7 +69,7 @@ export class DiscoveryUsers {
 
   update(groupView: GroupView, master: MemberName): void {
     this.applyChanges(this.context.fileUsers.current(master));
-    this.isCutOff = !groupView.hasMajority && !hasOpenMaster(groupView.all);
+    this.isCutOff = !groupView.hasMajority && openMasters(groupView).length === 0;
     if (!this.isCutOff) return;
     // Subscribers send no command that could be refused.
     for (const client of [...this.server.clients.all()])

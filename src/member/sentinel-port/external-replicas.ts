@@ -51,7 +51,7 @@ export class ExternalReplicas {
       for (const known of groupView.others.flatMap(({ sentinel }) => sentinel?.externalReplicas ?? []))
         this.add(known);
     this.master = master;
-    const connected = groupView.reportOf(master)?.server?.outsideReplicas ?? [];
+    const connected = groupView.shards[0].viewOf(master)?.outsideReplicas ?? [];
     const names = [groupView.own.name, master, ...groupView.contacts.keys()];
     const isOfMember = (address: HostAndPort): boolean => names.includes(nameAt(address, 'server'));
     for (const address of connected) if (!isOfMember(address)) this.add({ aliases: [], ...address });

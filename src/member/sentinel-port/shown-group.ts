@@ -10,6 +10,7 @@ import { addressOf, dataMembers, type MemberName } from '../model/member-list.js
 import type { Announcement, ServerView } from '../model/report.js';
 import type { PartKind } from '../model/settings.js';
 import { MASTER_NAME } from '../components/configuration.js';
+import type { ShardView } from '../decisions/shard-view.js';
 import type { ExternalReplica } from './external-replica.js';
 import type { ExternalReplicas } from './external-replicas.js';
 import { LedFailover } from './led-failover.js';
@@ -79,6 +80,10 @@ export class ShownGroup {
     return this.parts.settings;
   }
 
+  get shard(): ShardView {
+    return this.groupView.shards[0];
+  }
+
   get replicas(): Instance[] {
     return [...this.servers.values()].filter((each) => each !== this.master);
   }
@@ -94,11 +99,13 @@ export class ShownGroup {
 
   /** With `--refuse-when-cut-off`: this member knows no working master, and the members that it does not reach may have elected one. */
   get isCutOff(): boolean {
-    const { groupView } = this;
+    const { groupView, shard } = this;
     if (!this.parts.refusesWhenCutOff || groupView.hasMajority || groupView.list.names.length <= 2)
       return false;
-    const master = groupView.reportOf(this.master.name);
-    return master === undefined ? groupView.isLeaderless : master.server?.counts !== true;
+    const { name } = this.master;
+    return groupView.reportOf(name) === undefined
+      ? groupView.hasAskedAll && shard.isDown
+      : !shard.isInSync(name);
   }
 
   ageOf(sinceMs: number | null): number {
@@ -119,7 +126,7 @@ export class ShownGroup {
     if (announcement.master !== former.master) this.publishVote(vote, former);
     this.advanceEpoch(announcement.epoch);
     if (announcement.master !== former.master) this.switchMaster();
-    const copies = others.filter(({ server }) => server !== null).map(({ name }) => name);
+    const copies = others.map(({ name }) => name).filter((name) => this.shard.viewOf(name) !== null);
     this.keepOnly('server', [announcement.master, ...dataMembers(list), ...copies]);
     this.keepOnly(
       'sentinel',
@@ -210,15 +217,13 @@ export class ShownGroup {
   }
 
   private updateServer(instance: Instance): void {
-    const { groupView, parts } = this;
-    const view = groupView.reportOf(instance.name)?.server ?? null;
+    const { groupView, shard, parts } = this;
+    const view = shard.viewOf(instance.name);
     if (view !== null) this.takeView(instance, view);
-    const own = groupView.own.server;
+    const own = shard.viewOf(groupView.own.name);
     const loss = own?.master === instance.name ? own.lostMaster : undefined;
     if (loss === undefined) {
-      const isFollowed = groupView.all.some(
-        ({ server }) => server?.master === instance.name && server.counts,
-      );
+      const isFollowed = shard.servers.some(({ name }) => shard.masterFollowedBy(name) === instance.name);
       // The report of a dead master may outlast the election of its successor.
       const isOutdated =
         instance.downSinceMs !== null &&
@@ -230,7 +235,7 @@ export class ShownGroup {
     if (instance.downSinceMs !== null) return;
     const limitMs = Math.min(
       this.settings.downAfterMs,
-      (own?.isMasterMachineSilent && groupView.own.silenceLimitMs) || Infinity,
+      (own?.isMasterMachineSilent && shard.serverOf(groupView.own.name)?.silenceLimitMs) || Infinity,
     );
     if (loss === 'silent') instance.silentSinceMs = this.nowMs - limitMs;
     else if (instance === this.master)

@@ -4,17 +4,17 @@ import {
   type BusyNotice,
   type CommandLimits,
 } from '../../instance/administration/protocol.js';
-import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import { serverName } from '../model/member-list.js';
+import type { ServerReport } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { RECONCILE_RETRY_MS } from '../times.js';
 
 /** A heartbeat is up to one reconciliation old. No more than this share of a short timeout is deducted for that. */
-const GREATEST_AGE_SHARE = 0.1;
+const MAX_AGE_SHARE = 0.1;
 
 export class BusyRelay {
-  private heartbeats = new Map<MemberName, number | undefined>();
+  private heartbeats = new Map<string, number | undefined>();
   /** One notice at a time, so that outdated ones do not pile up at a server that is busy itself. */
   private isSending = false;
   private hasSentLimits = false;
@@ -22,30 +22,32 @@ export class BusyRelay {
 
   constructor(private readonly settings: MemberSettings) {}
 
-  relayHeartbeats(server: ServerProcess, others: readonly Report[]): void {
+  relayHeartbeats(server: ServerProcess, others: readonly ServerReport[]): void {
     if (this.isSending || server.view === null) return;
-    // A server without a view is loading its log, and nobody should wait for that.
-    const peers = others
-      .filter(
-        ({ name, busyHeartbeat }) =>
-          busyHeartbeat !== undefined && busyHeartbeat !== this.heartbeats.get(name),
-      )
-      .flatMap(({ name, server: view }) =>
-        view === null ? [] : view.node === null ? [name] : [name, view.node.id],
-      );
-    this.heartbeats = new Map(others.map(({ name, busyHeartbeat }) => [name, busyHeartbeat]));
+    const former = this.heartbeats;
+    this.heartbeats = new Map();
+    const peers: string[] = [];
+    for (const { name: member, shard, view, busyHeartbeat } of others) {
+      if (busyHeartbeat === undefined) continue;
+      const name = serverName(member, shard?.number);
+      this.heartbeats.set(name, busyHeartbeat);
+      // A server without a view is loading its log, and nobody should wait for that.
+      if (view === null || busyHeartbeat === former.get(name)) continue;
+      peers.push(name);
+      if (view.node !== null) peers.push(view.node.id);
+    }
     if (peers.length === 0) return;
-    const ageMs = Math.min(RECONCILE_RETRY_MS, Math.floor(GREATEST_AGE_SHARE * this.settings.downAfterMs));
+    const ageMs = Math.min(RECONCILE_RETRY_MS, Math.floor(MAX_AGE_SHARE * this.settings.downAfterMs));
     const notice: BusyNotice = { peers, ageMs };
     this.isSending = true;
     server.order([MEMBER_COMMAND, 'BUSY', JSON.stringify(notice)], () => (this.isSending = false));
   }
 
-  /** @param mates the other members with the same data */
-  sendLimits(server: ServerProcess, all: readonly Report[], mates: readonly Report[]): void {
+  /** @param peers the other servers of the shard */
+  sendLimits(server: ServerProcess, all: readonly ServerReport[], peers: readonly ServerReport[]): void {
     const quarantine = all.flatMap(
       (report) =>
-        report.quarantine?.filter(({ isTentative }) => !isTentative || mates.includes(report)) ?? [],
+        report.quarantine?.filter(({ isTentative }) => !isTentative || peers.includes(report)) ?? [],
     );
     const limits: CommandLimits = { hasBusyTimeout: this.settings.busyTimeoutMs !== undefined, quarantine };
     this.hasSentLimits ||= limits.hasBusyTimeout || quarantine.length > 0;

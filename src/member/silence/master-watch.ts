@@ -5,9 +5,9 @@
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { formatAddress } from '../../client/address.js';
 import { KeptConnection } from '../../client/kept-connection.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import type { Controller } from '../controllers/controller.js';
-import { addressOf, type MemberName, type PortKind } from '../model/member-list.js';
+import { serverAddress, type MemberName } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import { MachineWatch, type MachineWatchContext } from './machine-watch.js';
@@ -34,15 +34,15 @@ export class MasterWatch {
     return this.limit.at(this.context.machine.platform.clock.monotonicMs());
   }
 
-  reconcile(groupView: GroupView, controller: Controller | null): void {
+  reconcile(local: LocalView, controller: Controller | null): void {
     const { watches } = this;
-    const needed = controller && (masterOf(groupView, controller) ?? onlyReplicaOf(groupView, controller));
+    const needed = controller && (masterOf(local, controller) ?? onlyReplicaOf(local, controller));
     for (const [name, watch] of watches) {
       if (name !== needed && !watch.isSilent) watch.close();
       if (watch.hasEnded) watches.delete(name);
     }
-    if (needed !== null && groupView.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
-    if (needed !== null) this.discountBadLink(groupView, needed);
+    if (needed !== null && local.shard.serverOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
+    if (needed !== null) this.discountBadLink(local, needed);
     if (controller !== null)
       this.tell(controller, needed !== null && watches.get(needed)?.isSilent ? needed : null);
   }
@@ -51,12 +51,8 @@ export class MasterWatch {
     for (const watch of this.watches.values()) watch.close();
   }
 
-  private get serverPort(): PortKind {
-    return this.context.settings.list.isCluster ? 'clients' : 'server';
-  }
-
   /** The silences of a master with a bad link say nothing about a sound successor. */
-  private discountBadLink({ links }: GroupView, needed: MemberName): void {
+  private discountBadLink({ links }: LocalView, needed: MemberName): void {
     if (needed !== this.watched) [this.formerlyWatched, this.watched] = [this.watched, needed];
     const former = this.formerlyWatched;
     if (former === null || this.watches.has(former) || links.isUnreachable(former)) return;
@@ -74,7 +70,7 @@ export class MasterWatch {
     const { downAfterMs } = context.settings;
     const server = new KeptConnection(
       { timers: platform.timers, network },
-      addressOf(needed, this.serverPort),
+      serverAddress(needed, context.settings),
       context.users.loginOf('proxy'),
       downAfterMs,
     );
@@ -85,23 +81,26 @@ export class MasterWatch {
     if (witness !== null) witness.silentMember = silent;
     // A node may follow its master at another address than the member's name.
     const known = silent && (server?.view?.shared.master ?? silent);
-    const address = known ? formatAddress(addressOf(known, this.serverPort)) : '';
+    const address = known ? formatAddress(serverAddress(known, this.context.settings)) : '';
     this.hasToldServer ||= address !== '';
     if (this.hasToldServer) server?.ensure('silence', [MEMBER_COMMAND, 'SILENT', address]);
   }
 }
 
 /** Null if this member has no master, or if too few voters are left to replace it. */
-function masterOf({ own, list, others }: GroupView, { server, witness }: Controller): MemberName | null {
+function masterOf(
+  { own, groupView: { list, servers } }: LocalView,
+  { server, witness }: Controller,
+): MemberName | null {
   if (list.names.length <= 2) return null;
   if (server === null) return witness?.master ?? null;
-  if (!list.isCluster) return own.server?.master ?? null;
+  if (!list.isCluster) return own.view?.master ?? null;
   const masterId = server.view?.nodes.find(({ flags }) => flags.has('myself'))?.masterId ?? null;
-  return others.find((other) => other.server?.node?.id === masterId)?.name ?? null;
+  return servers.find(({ view }) => view?.node?.id === masterId)?.name ?? null;
 }
 
 /** Null unless a witness can let this member's server go on without that replica. */
-function onlyReplicaOf(groupView: GroupView, { server }: Controller): MemberName | null {
+function onlyReplicaOf({ groupView }: LocalView, { server }: Controller): MemberName | null {
   const { list } = groupView;
   if (!list.witnesses.some((name) => groupView.reportOf(name) !== undefined)) return null;
   const replicas = server?.view?.replicas.filter((name) => list.names.includes(name)) ?? [];

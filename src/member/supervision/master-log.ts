@@ -1,9 +1,9 @@
 /** Logs the changes of the master of one server's group or shard, and warns of an outage. */
 import type { PartContext } from '../components/server-process.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
+import { shardName } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { reasonIn } from '../model/note-kinds.js';
-import { memberOfServer } from '../model/server-reports.js';
 import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS } from '../times.js';
 
 export class MasterLog {
@@ -13,14 +13,12 @@ export class MasterLog {
 
   constructor(private readonly context: PartContext) {}
 
-  reconcile(groupView: GroupView): void {
-    const { own, shard, list } = groupView;
+  reconcile({ own, shard }: LocalView): void {
     if (shard.members.length === 0) return;
-    const { settings, folder, schedule, log } = this.context;
-    const memberOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
-    const subject = settings.shardName ?? (list.isCluster ? 'this shard' : 'the group');
+    const { settings, schedule, log } = this.context;
+    const subject = own.shard ? shardName(own.shard) : settings.list.isCluster ? 'this shard' : 'the group';
     const nowMs = schedule.monotonicMs();
-    const master = shard.isWritable && shard.leader !== null ? memberOf(shard.leader.name) : null;
+    const master = shard.isWritable && shard.leader !== null ? shard.leader.name : null;
     if (master !== null) {
       if (master !== this.master || this.hasWarnedOfOutage) {
         const former = this.master === null || this.master === master ? '' : `, replacing ${this.master}`;
@@ -35,7 +33,7 @@ export class MasterLog {
     const sentences = [
       `This member cannot find a writable master of ${subject}.`,
       ...(own.typedNotes ?? []).map(reasonIn),
-      `\`vedette status ${memberOf(own.name)}\` shows the next step.`,
+      `\`vedette status ${own.name}\` shows the next step.`,
     ];
     log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
   }

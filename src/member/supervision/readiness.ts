@@ -1,5 +1,5 @@
 /** Whether one server and its parts are ready. It becomes ready only when all is well, and stays ready through a failover. */
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import type { Condition } from '../controllers/controller.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Deadlines } from '../model/schedule.js';
@@ -24,10 +24,11 @@ export class Readiness {
   }
 
   judge(
-    groupView: GroupView,
+    local: LocalView,
     { works, isAcknowledged }: Condition,
     { hasAllParts, isGateClosed }: OwnState,
   ): void {
+    const { groupView, own } = local;
     const { downAfterMs, list } = this.settings;
     const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
     // No failover helps a member without a majority. One of two members has none whenever the other restarts.
@@ -37,8 +38,8 @@ export class Readiness {
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
-    const isApart = this.conditions.hasHeld('apart', !works && groupView.isApartFromMaster, ELECTION_MS);
+    const isApart = this.conditions.hasHeld('apart', !works && groupView.isApartFromMaster(own), ELECTION_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
-    this.isReady = hasAllParts && isWell && !groupView.isLeftOut;
+    this.isReady = hasAllParts && isWell && !local.isLeftOut;
   }
 }

@@ -5,14 +5,13 @@ import { membersIn } from '../access/secret-controller.js';
 import { startGroupProxy, tellSlowServers } from '../components/proxy.js';
 import type { LayoutController } from '../controllers/layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { ServerViews } from '../decisions/server-views.js';
+import { LocalView } from '../decisions/local-view.js';
 import type { Keyring } from '../model/keyring.js';
-import { addressOf, proxyPortOf } from '../model/member-list.js';
+import { proxyPortOf, serverAddress } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { Group, Report, ServerReport } from '../model/report.js';
+import { serverIn, type Group, type Report } from '../model/report.js';
 import { slowServersIn } from '../model/routing.js';
 import type { Schedule } from '../model/schedule.js';
-import { projectionIn } from '../model/server-reports.js';
 import type { Repair } from '../repair/repair.js';
 import type { Supervisor, SupervisorContext } from './supervisor.js';
 
@@ -22,7 +21,7 @@ export interface ServersContext extends Omit<SupervisorContext, 'proxy' | 'usedC
   readonly repair: Repair;
 }
 
-export type ServersReport = ServerReport & Pick<Report, 'sentinel' | 'onlyJob' | 'servers' | 'layoutVote'>;
+export type ServersReport = Pick<Report, 'servers' | 'sentinel' | 'onlyJob' | 'layoutVote'>;
 
 export abstract class Servers {
   /** From the member's admission until its parts have ended. */
@@ -51,7 +50,7 @@ export abstract class Servers {
   abstract describe(isRunning: boolean): ServersReport;
 
   /** Runs the supervisors. @throws the system's error */
-  protected abstract supervise(views: ServerViews): { isReady: boolean; notes: readonly Note[] };
+  protected abstract supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] };
 
   /** @throws the system's error, before anything has started */
   begin(group: Group): void {
@@ -76,32 +75,29 @@ export abstract class Servers {
   }
 
   /** The supervisors whose servers are in the layout, with their views. */
-  placedIn(views: ServerViews): { readonly supervisor: Supervisor; readonly view: GroupView }[] {
+  placedIn(groupView: GroupView): { readonly supervisor: Supervisor; readonly local: LocalView }[] {
     return this.supervisors.flatMap((supervisor) => {
-      const view = views.of(supervisor.name);
-      return view === undefined ? [] : { supervisor, view };
+      const local = LocalView.of(groupView, supervisor.shard);
+      return local === undefined ? [] : { supervisor, local };
     });
   }
 
-  /** Notices slow and stuck servers, and tells the proxy. */
-  watch(own: Report, others: readonly Report[]): void {
-    const projection = projectionIn(own.group);
-    const all = [own, ...others]
-      .filter(({ group }) => group?.id === own.group?.id)
-      .flatMap((report) => projection?.reportsOf(report) ?? report);
+  /** Notices slow and stuck servers, and tells the proxy. @param groupView null before the member has a group */
+  watch(own: Report, groupView: GroupView | null): void {
+    const all = [...(groupView?.servers ?? own.servers)];
     for (const supervisor of this.supervisors) {
-      const index = all.findIndex(({ name }) => name === supervisor.name);
-      if (index >= 0) all[index] = supervisor.watch(all[index], all.toSpliced(index, 1));
+      const local = groupView === null ? undefined : LocalView.of(groupView, supervisor.shard);
+      const record = serverIn(own, supervisor.shard);
+      const index = record === undefined ? -1 : all.indexOf(record);
+      if (index >= 0) all[index] = supervisor.watch(all[index], local, all.toSpliced(index, 1));
     }
     tellSlowServers(this.proxy, slowServersIn(all));
   }
 
   /** @throws the system's error */
   reconcile(groupView: GroupView): readonly Note[] {
-    const views = new ServerViews(groupView);
-    const { isReady, notes } = this.supervise(views);
-    if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false))
-      this.noteLogins(views.whole);
+    const { isReady, notes } = this.supervise(groupView);
+    if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false)) this.noteLogins(groupView);
     if (isReady !== this.isReady)
       this.context.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;
@@ -155,8 +151,10 @@ export abstract class Servers {
       (former.step === 'settled' && former.secret === keyring.secret)
     )
       return;
-    const kind = groupView.list.isCluster ? 'clients' : 'server';
-    const addresses = membersIn(groupView).map((name) => formatAddress(addressOf(name, kind)));
-    for (const { access } of this.supervisors) access.keepOnlyReplicas(addresses);
+    const { list } = groupView;
+    for (const { access, shard } of this.supervisors)
+      access.keepOnlyReplicas(
+        membersIn(groupView).map((name) => formatAddress(serverAddress(name, { list, shard }))),
+      );
   }
 }

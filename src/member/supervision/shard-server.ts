@@ -1,18 +1,16 @@
-/** The server of one shard on this machine: a supervisor with the shard's name, ports, directory and memory limit. */
+/** The server of one shard on this machine: a supervisor with the shard's directory and memory limit. */
 import { join } from 'node:path';
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { ClusterController, type NodePlacement } from '../controllers/cluster-controller.js';
-import type { GroupView } from '../decisions/group-view.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { switchoverReason, type SwitchoverReason } from '../decisions/master-spread.js';
-import { isOwner } from '../decisions/shard.js';
+import type { ShardView } from '../decisions/shard-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { isSameShard, shardName, type NamedShard, type ShardId } from '../model/layout.js';
-import { serverName, type MemberList, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import { noteOf, type Report, type ShardServerReport, type Trouble } from '../model/report.js';
-import { memberOfServer, projectionIn } from '../model/server-reports.js';
+import { noteOf, type ServerReport, type Trouble } from '../model/report.js';
 import { Repair } from '../repair/repair.js';
 import { ELECTION_MS, FAILBACK_DELAY_MS, FAILOVER_MARGIN_MS, RETRY_MS } from '../times.js';
 import { Supervisor, type SupervisorContext } from './supervisor.js';
@@ -25,8 +23,6 @@ export class ShardServer implements NodePlacement {
   readonly supervisor: Supervisor;
   /** The heavy work for which this server has its machine's turn. */
   turns: readonly HeavyWork[] = [];
-  /** With the names of servers. */
-  notes: readonly Note[] = [];
   /** The shard has had no master for longer than a failover takes. */
   isShardDown = false;
 
@@ -38,20 +34,12 @@ export class ShardServer implements NodePlacement {
   constructor(
     private readonly member: SupervisorContext,
     readonly shard: ShardId,
-    list: MemberList,
   ) {
-    const { machine, settings, folder, peers, schedule } = member;
+    const { machine, settings, folder, schedule } = member;
     const name = shardName(shard);
-    const machineOf = (server: MemberName): MemberName => memberOfServer(folder.state.group, server);
     const context: SupervisorContext = {
       ...member,
-      settings: {
-        ...settings,
-        list,
-        self: serverName(settings.self, shard.number),
-        shardName: name,
-        directory: folder.directoryOf(shard),
-      },
+      settings: { ...settings, shard, directory: folder.directoryOf(shard) },
       serverFiles: folder.filesOf(shard),
       log: machine.logOf('member', name),
       machine: {
@@ -59,11 +47,6 @@ export class ShardServer implements NodePlacement {
         network: machine.network,
         logOf: (part) => machine.logOf(part, name),
         startProcess: (kind, path, onExit) => machine.startProcess(kind, path, onExit, shard),
-      },
-      peers: {
-        roundTripMs: (server) => peers.roundTripMs(machineOf(server)),
-        clockOffsetMs: (server) => peers.clockOffsetMs(machineOf(server)),
-        listen: (server, listener) => peers.listen(machineOf(server), listener),
       },
       // The member goes on for its other shards, and keeps restarting this server.
       onFailure: ({ message }) => {
@@ -91,7 +74,7 @@ export class ShardServer implements NodePlacement {
     const isRecent = this.member.schedule.monotonicMs() - this.askedToCopyAtMs < RETRY_MS;
     const view = server?.view ?? null;
     if (view === null) return this.turns.includes('copy') && server?.isRunning === true;
-    return !view.shared.counts && (isRecent || view.info.get('master_sync_in_progress') === '1');
+    return !view.shared.isInSync && (isRecent || view.info.get('master_sync_in_progress') === '1');
   }
 
   needsTurn(work: HeavyWork): boolean {
@@ -109,14 +92,14 @@ export class ShardServer implements NodePlacement {
   }
 
   /** A master that lacks replicas takes no writes, so its shard does not wait. */
-  mayCopy(master: Report): boolean {
+  mayCopy({ slotCount, isWritable }: ShardView): boolean {
     this.askedToCopyAtMs = this.member.schedule.monotonicMs();
-    return this.turns.includes('copy') || !isOwner(master) || master.server?.counts !== true;
+    return this.turns.includes('copy') || slotCount === 0 || !isWritable;
   }
 
-  reconcile(groupView: GroupView, server: ServerProcess): Note[] {
+  reconcile(local: LocalView, server: ServerProcess): Note[] {
     const { conditions } = this;
-    const reason = switchoverReason(groupView);
+    const reason = switchoverReason(local);
     const isDrainDue = conditions.isDue('drain', reason === 'drain', ELECTION_MS);
     if (conditions.isDue('spread', reason === 'spread', FAILBACK_DELAY_MS) || isDrainDue) {
       const cause = isDrainDue
@@ -129,11 +112,11 @@ export class ShardServer implements NodePlacement {
   }
 
   /** @throws the system's error */
-  supervise(groupView: GroupView, { memoryDivisor }: NamedShard): void {
+  supervise(local: LocalView, { memoryDivisor }: NamedShard): void {
     const { supervisor } = this;
     const { context } = supervisor;
     const { settings } = context;
-    settings.list = groupView.list;
+    settings.list = local.groupView.list;
     if (supervisor.controller === null) {
       context.machine.platform.disk.makeDirectorySync(join(settings.directory, MEMBER_DIRECTORY));
       supervisor.controller = new ClusterController(context, this);
@@ -144,60 +127,31 @@ export class ShardServer implements NodePlacement {
     const permission = (work: HeavyWork): string => (this.turns.includes(work) ? 'allow' : 'defer');
     supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', permission('rewrite')]);
     supervisor.server?.ensure('snapshots', [MEMBER_COMMAND, 'SNAPSHOTS', permission('snapshot')]);
-    supervisor.reconcile(groupView);
+    supervisor.reconcile(local);
     if (supervisor.readiness.isReady) this.failure = undefined;
-    this.notes =
-      supervisor.condition?.notes.map((note) => ({
-        ...note,
-        command: note.command && this.withMemberNames(note.command),
-      })) ?? [];
     const isLoading = supervisor.server?.isRunning === true && supervisor.server.view === null;
-    const isDown = !groupView.shard.isWritable && !isLoading;
+    const isDown = !local.shard.isWritable && !isLoading;
     this.isShardDown = this.conditions.hasHeld('down', isDown, settings.downAfterMs + FAILOVER_MARGIN_MS);
   }
 
-  describe(isRunning: boolean): ShardServerReport {
-    const { supervisor, shard, notes } = this;
-    return {
-      shard,
-      typedNotes: notes,
-      ...supervisor.access.report,
-      ...supervisor.describe(isRunning),
-      trouble: this.trouble,
-    };
+  describe(isRunning: boolean): ServerReport {
+    return { ...this.supervisor.describe(isRunning).server, trouble: this.trouble };
   }
 
   /** The notes as the member's log and report have them. A weakness or a bad link is the machine's, and appears once. */
   get memberNotes(): Note[] {
-    const { trouble } = this;
-    const name = shardName(this.shard);
-    const memberOf = (server: MemberName): MemberName =>
-      memberOfServer(this.member.folder.state.group, server);
-    return [...(trouble === undefined ? [] : [noteOf(trouble)]), ...this.notes].map(({ loss, ...note }) => {
-      const isOfMachine = note.kind === 'weakness' || note.kind === 'fault';
-      return {
-        ...note,
-        shard: isOfMachine ? undefined : name,
-        text: `${isOfMachine ? '' : `${name}: `}${this.withMemberNames(note.text)}`,
-        detail: note.detail && this.withMemberNames(note.detail),
-        loss: loss && {
-          ...loss,
-          empty: loss.empty.map(memberOf),
-          newcomers: loss.newcomers.map(memberOf),
-          outdated: loss.outdated?.map(memberOf),
-          silent: loss.silent.map(memberOf),
-          best: loss.best && memberOf(loss.best),
-        },
-      };
-    });
+    const { trouble, supervisor } = this;
+    const shard = shardName(this.shard);
+    return [...(trouble === undefined ? [] : [noteOf(trouble)]), ...(supervisor.condition?.notes ?? [])].map(
+      (note) =>
+        note.kind === 'weakness' || note.kind === 'fault'
+          ? note
+          : { shard, ...note, text: `${shard}: ${note.text}` },
+    );
   }
 
   private get trouble(): Trouble | undefined {
     return this.supervisor.repair.trouble ?? this.failure;
-  }
-
-  private withMemberNames(text: string): string {
-    return projectionIn(this.member.folder.state.group)?.withMemberNames(text) ?? text;
   }
 
   private hasFlag(field: string): boolean {

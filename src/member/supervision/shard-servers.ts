@@ -3,7 +3,8 @@ import { isSystemError } from '../../base/platform/system-errors.js';
 import { invariant } from '../../failover/durable/invariant.js';
 import { clusterSeeds } from '../components/proxy.js';
 import { LayoutController } from '../controllers/layout-controller.js';
-import type { ServerViews } from '../decisions/server-views.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { LocalView } from '../decisions/local-view.js';
 import { layoutNotes, shardCountOf } from '../decisions/sharded-layout.js';
 import { moveTree, timestampOf } from '../directory/server-files.js';
 import {
@@ -18,7 +19,6 @@ import {
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Group } from '../model/report.js';
-import { projectionIn } from '../model/server-reports.js';
 import { HEAVY_WORK_TURN_MS } from '../times.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
 import { HEAVY_WORK, ShardServer } from './shard-server.js';
@@ -48,18 +48,8 @@ export class ShardServers extends Servers {
   }
 
   describe(isRunning: boolean): ServersReport {
-    const { folder, repair } = this.context;
     const servers = [...this.servers.values()].map((server) => server.describe(isRunning));
-    return {
-      isReady: this.isReady,
-      hasData: servers.some(({ hasData }) => hasData),
-      hasFailingDisk: repair.hasFailingDisk,
-      hasDamagedFiles: repair.isDamaged,
-      server: null,
-      sentinel: null,
-      servers,
-      layoutVote: folder.state.layoutVote,
-    };
+    return { servers, sentinel: null, layoutVote: this.context.folder.state.layoutVote };
   }
 
   override begin(group: Group): void {
@@ -76,16 +66,15 @@ export class ShardServers extends Servers {
     return [...this.servers.values()].map(({ supervisor }) => supervisor);
   }
 
-  protected supervise(views: ServerViews): { isReady: boolean; notes: readonly Note[] } {
-    const { member } = views;
+  protected supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] } {
     const { repair, schedule } = this.context;
-    const layout = shardedLayoutOf(member.group);
+    const layout = shardedLayoutOf(groupView.group);
     invariant(layout !== null, 'a member with --shards has a sharded layout');
     if (layout.version !== this.seededVersion)
-      this.proxy?.useCluster(clusterSeeds(member.list, member.group));
+      this.proxy?.useCluster(clusterSeeds(groupView.list, groupView.group));
     this.seededVersion = layout.version;
     repair.check.reconcile(false);
-    this.layouts.reconcile(member, layout);
+    this.layouts.reconcile(groupView, layout);
     this.openServers();
     const problems = this.noteFailure(() => this.followLayout(layout));
 
@@ -97,14 +86,14 @@ export class ShardServers extends Servers {
         schedule.monotonicMs(),
       );
     const notes = placed.flatMap(({ server, shard }) => {
-      const view = views.of(server.supervisor.name);
-      if (view === undefined) return [];
+      const local = LocalView.of(groupView, shard);
+      if (local === undefined) return [];
       server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
-      return [...this.noteFailure(() => server.supervise(view, shard)), ...server.memberNotes];
+      return [...this.noteFailure(() => server.supervise(local, shard)), ...server.memberNotes];
     });
     return {
-      isReady: this.judgeReadiness(views, servers),
-      notes: [...problems, ...notes, ...layoutNotes(member, layout)],
+      isReady: this.judgeReadiness(groupView, servers),
+      notes: [...problems, ...notes, ...layoutNotes(groupView, layout)],
     };
   }
 
@@ -123,26 +112,27 @@ export class ShardServers extends Servers {
    * A rollout must wait for all servers of a member. But one shard that is down must not take every member out of a load balancer,
    * and a member serves clients through its proxy while some of its own servers do not work.
    */
-  private judgeReadiness({ member, own }: ServerViews, servers: readonly ShardServer[]): boolean {
+  private judgeReadiness(groupView: GroupView, servers: readonly ShardServer[]): boolean {
     if (this.proxy === null || this.proxy.isRefusing || this.context.repair.hasFailingDisk) return false;
     const isServerReady = ({ supervisor }: ShardServer): boolean => supervisor.readiness.isReady;
     const serves =
       servers.some(isServerReady) ||
-      (member.hasMajority && member.shards.some(({ isWritable }) => isWritable));
+      (groupView.hasMajority && groupView.shards.some(({ isWritable }) => isWritable));
     if (this.isReady || !serves) return serves;
+    const hosted = groupView.shards.filter(
+      ({ named }) => named && hostsOf(named).includes(groupView.own.name),
+    );
     return (
       this.proxy.isReady &&
-      servers.length === own.length &&
+      servers.length === hosted.length &&
       servers.every((server) => isServerReady(server) || server.isShardDown)
     );
   }
 
   private openServers(): void {
-    const { group, shards = [] } = this.context.folder.state;
-    const list = projectionIn(group)?.list;
-    for (const { number, since } of shards)
-      if (list !== undefined && !this.servers.has(number))
-        this.servers.set(number, new ShardServer(this.shared, { number, since }, list));
+    for (const { number, since } of this.context.folder.state.shards ?? [])
+      if (!this.servers.has(number))
+        this.servers.set(number, new ShardServer(this.shared, { number, since }));
   }
 
   /** The state names a shard from before its directory is created until that is gone. @throws the system's error */

@@ -1,8 +1,10 @@
 /** The one server of a group's member or of a `--cluster` member. It has the member's name and directory. */
+import { invariant } from '../../failover/durable/invariant.js';
 import { ClusterController } from '../controllers/cluster-controller.js';
 import { GroupController } from '../controllers/group-controller.js';
 import { ListedPlacement } from '../controllers/listed-placement.js';
-import type { ServerViews } from '../decisions/server-views.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { LocalView } from '../decisions/local-view.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Group } from '../model/report.js';
 import { Servers, type ServersReport } from './servers.js';
@@ -17,7 +19,8 @@ export class SingleServer extends Servers {
   }
 
   describe(isRunning: boolean): ServersReport {
-    return this.single.describe(isRunning);
+    const { server, sentinel, onlyJob } = this.single.describe(isRunning);
+    return { servers: [server], sentinel, onlyJob };
   }
 
   override begin(group: Group): void {
@@ -28,9 +31,11 @@ export class SingleServer extends Servers {
     super.begin(group);
   }
 
-  protected supervise({ member }: ServerViews): { isReady: boolean; notes: readonly Note[] } {
+  protected supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] } {
     const { single } = this;
-    single.reconcile(member);
+    const local = LocalView.of(groupView);
+    invariant(local !== undefined, 'a member without --shards has one server');
+    single.reconcile(local);
     return { isReady: single.readiness.isReady, notes: single.condition?.notes ?? [] };
   }
 }

@@ -5,11 +5,15 @@ import type { ServerAccess } from '../access/server-access.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { ServerWatch } from '../components/server-watch.js';
 import { queueOverloadIn } from '../components/views.js';
-import type { Condition, Controller, ControllerContext } from '../controllers/controller.js';
-import type { GroupView } from '../decisions/group-view.js';
-import { shardOf } from '../decisions/layout.js';
+import type {
+  Condition,
+  Controller,
+  ControllerContext,
+  ControllerReport,
+} from '../controllers/controller.js';
+import type { LocalView } from '../decisions/local-view.js';
 import { FitnessController } from '../fitness/fitness-controller.js';
-import type { MemberName } from '../model/member-list.js';
+import type { ShardId } from '../model/layout.js';
 import type { Report, ServerReport } from '../model/report.js';
 import type { PeerMachines } from '../peers/peers.js';
 import type { Repair } from '../repair/repair.js';
@@ -62,7 +66,7 @@ export class Supervisor {
       mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),
     };
     this.administrator = shared.administrator;
-    this.access = shared.administrator.addServer(settings.self);
+    this.access = shared.administrator.addServer(settings.shard);
     this.fitness = new FitnessController(this.context, peers);
     this.readiness = new Readiness(schedule, settings);
     this.masterWatch = settings.watchesMachines === true ? new MasterWatch(shared) : null;
@@ -70,8 +74,9 @@ export class Supervisor {
     this.masterLog = new MasterLog(this.context);
   }
 
-  get name(): MemberName {
-    return this.context.settings.self;
+  /** Only with `--shards`. */
+  get shard(): ShardId | undefined {
+    return this.context.settings.shard;
   }
 
   get server(): ServerProcess | null {
@@ -79,17 +84,22 @@ export class Supervisor {
   }
 
   /** @param isRunning the member has neither retired nor begun to stop */
-  describe(isRunning: boolean): ServerReport & Pick<Report, 'sentinel' | 'onlyJob'> {
+  describe(isRunning: boolean): { server: ServerReport } & Pick<Report, 'sentinel' | 'onlyJob'> {
     const { repair, serverWatch } = this;
     const { settings, serverFiles } = this.context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     const view = this.server?.view ?? undefined;
-    const parts = this.controller?.describe() ?? {
+    const parts: ControllerReport = this.controller?.describe() ?? {
       hasData: !isWitness && isRunning && (serverFiles.hasLog || serverFiles.hasSnapshot),
-      server: null,
+      view: null,
       sentinel: null,
     };
-    return {
+    const server: ServerReport = {
+      name: settings.self,
+      shard: settings.shard,
+      view: parts.view,
+      hasData: parts.hasData && !repair.isDamaged,
+      typedNotes: this.condition?.notes,
       isReady: this.readiness.isReady,
       trouble: repair.trouble ?? undefined,
       hasFailingDisk: repair.hasFailingDisk,
@@ -99,9 +109,9 @@ export class Supervisor {
       fitness: this.fitness.report,
       overload: view && (serverWatch.overload ?? queueOverloadIn(view.info)),
       ...serverWatch.report,
-      ...parts,
-      hasData: parts.hasData && !repair.isDamaged,
+      ...this.access.report,
     };
+    return { server, sentinel: parts.sentinel, onlyJob: parts.onlyJob };
   }
 
   /** @param isQuiet the group is healthy, and the member's proxy has no clients */
@@ -113,40 +123,42 @@ export class Supervisor {
   }
 
   /** Clients wait for this work, so it goes on during a stop. */
-  followMaster(groupView: GroupView): void {
+  followMaster(local: LocalView): void {
     const { controller } = this;
-    this.masterWatch?.reconcile(groupView, controller);
-    controller?.followLeader?.(groupView);
-    if (controller !== null) this.fitness.clock.reconcile(groupView, controller.server);
+    this.masterWatch?.reconcile(local, controller);
+    controller?.followLeader?.(local);
+    if (controller !== null) this.fitness.clock.reconcile(local, controller.server);
   }
 
-  /** Notices a slow or stuck server, and tells it of the others. Returns its updated report. @param fellows all other servers */
-  watch(report: Report, fellows: readonly Report[]): Report {
+  /**
+   * Notices a slow or stuck server, and tells it of the others. Returns its updated record.
+   * @param local undefined before the member has a group
+   * @param others all other servers
+   */
+  watch(record: ServerReport, local: LocalView | undefined, others: readonly ServerReport[]): ServerReport {
     const { server, serverWatch, busyRelay } = this;
-    const shard = shardOf(report.group?.layout ?? null, report.name);
-    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
-    serverWatch.reconcile(report.server, mates);
-    const own = { ...report, ...serverWatch.report };
+    serverWatch.reconcile(record.view, local);
+    const own = { ...record, ...serverWatch.report };
     if (server === null) return own;
-    busyRelay.relayHeartbeats(server, fellows);
-    busyRelay.sendLimits(server, [own, ...fellows], mates);
+    busyRelay.relayHeartbeats(server, others);
+    busyRelay.sendLimits(server, [own, ...others], local?.others ?? []);
     busyRelay.interruptIf(serverWatch.isOverdue, server);
     return own;
   }
 
-  reconcile(groupView: GroupView): void {
+  reconcile(local: LocalView): void {
     const { controller, repair, fitness } = this;
     if (controller === null) return;
-    const condition = controller.reconcile(groupView);
-    repair.reconcile(groupView, controller.server, controller.hasAllParts);
+    const condition = controller.reconcile(local);
+    repair.reconcile(local, controller.server, controller.hasAllParts);
     const notes = [
       ...condition.notes,
-      ...fitness.reconcile(groupView, controller.server),
+      ...fitness.reconcile(local, controller.server),
       ...fitness.clock.notes,
     ];
     this.condition = { ...condition, notes };
-    this.masterLog.reconcile(groupView);
-    this.readiness.judge(groupView, condition, {
+    this.masterLog.reconcile(local);
+    this.readiness.judge(local, condition, {
       hasAllParts:
         controller.hasAllParts && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
       isGateClosed: this.access.isGateClosed,

@@ -48,7 +48,12 @@ function withFalseAgreement(): Patch[] {
     const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('node-1:') && group !== null);
     if (ownGroup !== null || hasFirstGroup) return contacts;
     for (const report of reports.filter(({ group }) => group !== null)) {
-      const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
+      const agreeing = {
+        ...report,
+        group: null,
+        servers: [{ ...report.servers[0], hasData: false }],
+        roster: emptyRoster ?? null,
+      };
       contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing, round: 0 });
     }
     return contacts;
@@ -91,7 +96,8 @@ testMutations([
           function (this: Announcer, groupView) {
             original.call(this, groupView);
             const { own, list, group } = groupView;
-            if (list.names.length === 1 && own.server?.master === this.current.master) former = this.current;
+            if (list.names.length === 1 && own.servers[0].view?.master === this.current.master)
+              former = this.current;
             if (former !== undefined && list.names.length === 2 && group.size.acknowledgements === 0)
               this.current = { ...this.current, master: former.master };
           },
@@ -192,19 +198,19 @@ testMutations([
         GroupController,
         'reconcile',
         (original) =>
-          function (this: GroupController, groupView) {
+          function (this: GroupController, local) {
             const { folder } = (this as unknown as { context: ControllerContext }).context;
-            const [first] = groupView.all
+            const [first] = local.shard.servers
               .filter(({ hasData }) => !hasData)
               .map(({ name }) => name)
               .sort();
             if (
-              first === groupView.own.name &&
-              groupView.others.every(({ server }) => server?.isLeading !== true) &&
-              groupView.others.some(({ server }) => server !== null)
+              first === local.own.name &&
+              local.others.every(({ view }) => view?.isLeading !== true) &&
+              local.others.some(({ view }) => view !== null)
             )
               folder.state = { ...folder.state, isFounding: true };
-            return original.call(this, groupView);
+            return original.call(this, local);
           },
       ),
     plan: twoLostDisksAndAbsentCopy,

@@ -139,8 +139,8 @@ export class ServedGroup extends ServedMachines {
       const { state, isLeftOut, surelyCounts } = this.machineOf(name) ?? {};
       const facts = `${name} (${state}${isLeftOut ? ', left out' : surelyCounts ? ', counts' : ''})`;
       if (!this.world.isRunning(name)) return `${facts} does not run ${failure?.message ?? ''}`;
-      const { isReady, hasData, server, sentinel, notes } = member!.report;
-      return `${facts} ${JSON.stringify({ isReady, hasData, server, sentinel, notes })}`;
+      const { isReady, servers, sentinel, notes } = member!.report;
+      return `${facts} ${JSON.stringify({ isReady, servers, sentinel, notes })}`;
     });
     return ['', ...lines].join('\n  ');
   }

@@ -2,14 +2,22 @@
 import { expect, test } from 'vitest';
 import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
+import { localViewOf, reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test('it is refused while a member with data is starting', () => {
-  const world = formed();
-  const [, b, c] = ['a', 'b', 'c'].map((host) => world.machine(host).member!.report);
-  expect(
-    objectionToLoss({ ...b!, server: { ...b!.server!, counts: false } }, [{ ...c!, server: null }]),
-  ).toContain('c:6379 is starting');
+  const waiting = reportOf('b:6379', { isInSync: false });
+  for (const phase of ['running', 'retired'])
+    expect(objectionToLoss(localViewOf(waiting, reportOf('c:6379', null, { phase })))).toContain(
+      'c:6379 is starting',
+    );
+});
+
+test('the stale claim of a replaced master does not make the group available', () => {
+  const stale = reportOf('a:6379', { isLeading: true, term: 5 });
+  const latest = reportOf('b:6379', { isLeading: true, isInSync: false, term: 6 });
+  expect(objectionToLoss(localViewOf(latest, stale))).toBeNull();
+  expect(objectionToLoss(localViewOf(stale, latest))).toContain('b:6379 has more of the data');
 });
 
 test('it is refused if a member with more of the data has returned since the last reports', () => {

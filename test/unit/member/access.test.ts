@@ -102,7 +102,7 @@ describe('a change by command', () => {
     expect(call(world, 'b', 'ACL', 'DELUSER', 'leaked')).toBe(1);
     for (const host of ['a', 'b']) world.machine(host).process?.pause();
     world.start('c');
-    world.until(() => world.machine('c').member?.report.server?.counts === true, LIMIT_MS);
+    world.until(() => world.machine('c').member?.report.servers[0].view?.isInSync === true, LIMIT_MS);
     // A sentinel that has not seen c return would choose another master.
     world.advance(3000);
     const ask = connect(world, 'a', 16379);

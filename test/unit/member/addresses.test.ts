@@ -143,6 +143,6 @@ test('a member counts whose server follows the master under its IP address', () 
   world.advance(2000);
   expect([
     world.serverOf('b')!.server.config.values.replicaof?.host,
-    world.machine('b').member!.report.server?.counts,
+    world.machine('b').member!.report.servers[0].view?.isInSync,
   ]).toEqual([address, true]);
 });

@@ -73,7 +73,9 @@ function durationMs(world: ServedWorld, action: () => unknown): number {
 }
 
 function busyHost(world: ServedWorld): string {
-  return world.masters.find((host) => world.machine(host).member?.report.busyHeartbeat !== undefined)!;
+  return world.masters.find(
+    (host) => world.machine(host).member?.report.servers[0].busyHeartbeat !== undefined,
+  )!;
 }
 
 function serverProcess(world: ServedWorld, host: string): VirtualProcess {

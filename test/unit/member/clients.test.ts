@@ -56,13 +56,13 @@ describe('a command that stalls the master', () => {
       world.advance(500);
       expect(ask(...words)).toMatch(/^STALLED /);
       const stalls = () =>
-        THREE.map((host) => world.machine(host).member?.report.stall?.outcome ?? []).flat();
+        THREE.map((host) => world.machine(host).member?.report.servers[0].stall?.outcome ?? []).flat();
       expect(stalls()).toEqual(['running']);
       world.until(() => stalls().includes('killed'), 10_000);
       world.advance(500);
       untilReady(world);
       expect(stalls()).toEqual(['killed']);
-      expect(world.machine(master).member?.report.stall).toMatchObject({
+      expect(world.machine(master).member?.report.servers[0].stall).toMatchObject({
         command,
         client: expect.stringContaining(`${address}:`),
       });

@@ -20,7 +20,7 @@ function hasLeft(world: ServedWorld, host = 'c'): boolean {
 }
 
 function votersOf(world: ServedWorld): readonly string[] | undefined {
-  return world.machine(world.masters[0]).member!.report.server?.committed?.voters;
+  return world.machine(world.masters[0]).member!.report.servers[0].view?.committed?.voters;
 }
 
 test('a master that leaves hands over, and no member returns meanwhile', () => {

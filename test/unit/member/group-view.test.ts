@@ -1,36 +1,21 @@
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../src/base/platform/virtual/world.js';
 import { GroupView } from '../../../src/member/decisions/group-view.js';
-import type { Contact } from '../../../src/member/model/contact.js';
-import type { Group, Report } from '../../../src/member/model/report.js';
+import type { Leader } from '../../../src/member/decisions/shard-view.js';
+import { reportOf } from '../../support/reports.js';
 
-const GROUP = { id: '1', founder: 'a', layout: null } as Group;
 const NAMES = ['a', 'b', 'c'];
+const GROUP = {
+  group: { id: '1', founder: 'a', layout: null },
+  list: { names: NAMES, witnesses: [], isCluster: false },
+};
 
 /** The view of the first member. */
-function viewOf(servers: Record<string, object | null>): GroupView {
-  const [own, ...others] = Object.entries(servers).map(
-    ([name, server]) =>
-      ({
-        name,
-        group: GROUP,
-        list: { names: NAMES, witnesses: [], isCluster: false },
-        phase: 'running',
-        isReady: true,
-        sentinel: null,
-        server: server && {
-          master: null,
-          isLeading: false,
-          counts: true,
-          acknowledgements: 1,
-          offset: 0,
-          node: null,
-          ...server,
-        },
-      }) as unknown as Report,
-  );
-  const contactOf = (report: Report): Contact => ({ kind: 'answered', report, secret: null, round: 0 });
-  return new GroupView(own, GROUP, new Map(others.map((report) => [report.name, contactOf(report)])));
+function viewOf(servers: Record<string, object | null>) {
+  const { shards, health } = GroupView.of(
+    Object.entries(servers).map(([name, view]) => reportOf(name, view, GROUP)),
+  )!;
+  return { shard: shards[0], health };
 }
 
 const leading = (term: number, fields = {}) => ({ isLeading: true, term, ...fields });
@@ -46,7 +31,7 @@ test('a whole group has its leader, term and voters', () => {
 });
 
 test('a later term wins, also before its leader can write', () => {
-  const { shard, health } = viewOf({ a: leading(1), b: leading(2, { counts: false }) });
+  const { shard, health } = viewOf({ a: leading(1), b: leading(2, { isInSync: false }) });
   expect([shard.master?.name, health]).toEqual(['b', 'unavailable']);
 });
 
@@ -55,6 +40,13 @@ test('a replica names a leader whose member hangs, and the former one is not the
     leader: { name: 'b' },
     master: null,
   });
+});
+
+test('a claim of an earlier term replaces no master, and is not in sync', () => {
+  const { shard } = viewOf({ a: leading(5), b: null, c: following('a', 5) });
+  expect([6, 4].map((term) => shard.hasReplaced({ name: 'b', term } as Leader))).toEqual([false, true]);
+  const { shard: later } = viewOf({ a: leading(5), b: leading(6), c: following('a', 5) });
+  expect(later.members.filter((name) => later.isInSync(name))).toEqual(['b']);
 });
 
 test('without durable mode only the announced leader is the master', () => {
@@ -67,7 +59,7 @@ test('any reports keep the invariants, and give all members the same leader', ()
   const { random } = new VirtualWorld().createProcess('test');
   const server = () => ({
     isLeading: random.integer(2) === 0,
-    counts: random.integer(2) === 0,
+    isInSync: random.integer(2) === 0,
     master: NAMES[random.integer(4)] ?? null,
     term: random.integer(3),
     offset: random.integer(2),

@@ -27,8 +27,8 @@ test.each([
   world.until(() => !world.isRunning('a'), LIMIT_MS);
   world.start('a', options);
   untilReady(world, ['a']);
-  const servers = options.members.map((host) => world.machine(host).member?.report.server);
-  for (const server of servers) expect(server).toMatchObject({ acknowledgements: 1, counts: true });
+  const servers = options.members.map((host) => world.machine(host).member?.report.servers[0].view);
+  for (const server of servers) expect(server).toMatchObject({ acknowledgements: 1, isInSync: true });
   expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   world.kill('a');
   world.advance(5000);

@@ -23,7 +23,7 @@ test('a heartbeat brings the offset of a member', () => {
   const world = formed();
   expect(call(world, 'a', 'SET', 'key', 'x'.repeat(100_000))).toBe('OK');
   world.virtualWorld.advance(3000);
-  const offsets = world.machine('a').member!.otherReports.map(({ server }) => server!.offset);
+  const offsets = world.machine('a').member!.otherReports.map(({ servers }) => servers[0].view!.offset);
   expect(offsets.map((offset) => offset > 100_000)).toEqual([true, true]);
 });
 
@@ -33,7 +33,7 @@ test('a member knows of the election of its server within a round trip', () => {
   world.kill(former);
   world.virtualWorld.runUntil(() => world.masters.some((host) => host !== former), LIMIT_MS);
   world.virtualWorld.advance(5);
-  expect(world.machine(world.masters[0]).member!.report.server?.isLeading).toBe(true);
+  expect(world.machine(world.masters[0]).member!.report.servers[0].view?.isLeading).toBe(true);
 });
 
 test('an unused server does its periodic work less often, until a write reaches it', () => {

@@ -24,9 +24,9 @@ test('a shard comes and goes while the other members and their servers keep runn
       return members
         .map(reportOf)
         .every(
-          ({ group, server, agreedNames }) =>
+          ({ group, servers, agreedNames }) =>
             group?.layout?.shards.length === members.length / 3 &&
-            server?.counts &&
+            servers[0].view?.isInSync &&
             agreedNames?.length === members.length,
         );
     }, LIMIT_MS);

@@ -347,7 +347,7 @@ test('a member whose log fails to open for a while tries it again, also without 
     .disk.faults.add({ operation: 'sync', code: 'EIO', path: '.incr.aof' });
   for (const host of 'bc') world.start(host);
   world.advance(4000);
-  expect(world.machine('b').member?.report.hasData).toBe(false);
+  expect(world.machine('b').member?.report.servers[0].hasData).toBe(false);
   fix();
   world.advance(6000);
   expect(call(world, 'c', 'INCR', 'n')).toBe(11);

@@ -3,6 +3,7 @@ import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/st
 import type { Report } from '../../../src/member/model/report.js';
 import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { patientStop } from '../../../src/apps/vedette/serve/patient-stop.js';
+import { reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /**
@@ -11,17 +12,22 @@ import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
  */
 function reportsIn(letters: string, own: object = {}): [Report, Report[]] {
   const names = letters.split('').map((_, index) => `m${index}`);
-  const reports = letters.split('').map((letter, index) => ({
-    name: names[index],
-    list: { names: letter === 'n' ? names.slice(0, 3) : names, witnesses: [], isCluster: false },
-    phase: 'running',
-    isReady: !'ut'.includes(letter),
-    trouble: letter === 't' ? {} : undefined,
-    server: { counts: letter !== 'a' },
-    isLeaving: 'l*'.includes(letter),
-  })) as unknown as Report[];
+  const reports = letters.split('').map((letter, index) => {
+    const fields: Record<string, unknown> = {
+      list: { names: letter === 'n' ? names.slice(0, 3) : names, witnesses: [], isCluster: false },
+      isReady: !'ut'.includes(letter),
+      trouble: letter === 't' ? {} : undefined,
+      isLeaving: 'l*'.includes(letter),
+      ...(letter === '*' && own),
+    };
+    return reportOf(
+      names[index],
+      { isInSync: letter !== 'a' },
+      { ...fields, server: { isReady: fields.isReady } },
+    );
+  });
   const others = reports.filter((_, index) => !'*-'.includes(letters[index]));
-  return [{ ...reports[letters.indexOf('*')], ...own }, others];
+  return [reports[letters.indexOf('*')], others];
 }
 
 /** The awaited member, or the delay of the stop. */
@@ -56,8 +62,8 @@ test('a member that is unready or has retired waits for nobody', () => {
 test('a member of a cluster waits only for its shard', () => {
   const shards = [{ members: ['m0', 'm1', 'm2'] }, { members: ['m3', 'm4', 'm5'] }];
   const own = {
-    list: { names: shards.flatMap(({ members }) => members), isCluster: true },
-    group: { layout: { shards } },
+    list: { names: shards.flatMap(({ members }) => members), witnesses: [], isCluster: true },
+    group: { id: '1', layout: { shards } },
   };
   expect([turnIn('-rrrr*', own), turnIn('rrr-r*', own)]).toEqual([1000, 'm3']);
 });
@@ -66,17 +72,17 @@ test('masters of a cluster hand over one after the other', () => {
   const shards = [0, 3].map((first) => ({ members: [0, 1, 2].map((index) => `m${first + index}`) }));
   const list = { names: shards.flatMap(({ members }) => members), isCluster: true };
   /** The masters m0 and m3 are asked to stop. */
-  const turnsWith = (changes: Record<string, object>): string[] => {
-    const reports = list.names.map((name, index) => ({
-      name,
-      list,
-      group: { layout: { shards } },
-      phase: 'running',
-      isReady: true,
-      isLeaving: index % 3 === 0,
-      server: { counts: true, node: { slots: index % 3 === 0 ? 8192 : 0 } },
-      ...changes[name],
-    })) as unknown as Report[];
+  const turnsWith = (changes: Record<string, Record<string, unknown>>): string[] => {
+    const reports = list.names.map((name, index) => {
+      const isLeading = index % 3 === 0;
+      const { view = { isLeading, node: { slots: isLeading ? 8192 : 0 } }, ...fields } = changes[name] ?? {};
+      return reportOf(name, view as object, {
+        list,
+        group: { id: '1', layout: { shards } },
+        isLeaving: isLeading,
+        ...fields,
+      });
+    });
     return [reports[0], reports[3]].map(
       (own) =>
         decideStopTurn(
@@ -88,8 +94,8 @@ test('masters of a cluster hand over one after the other', () => {
   expect(turnsWith({})).toEqual(['stop', 'wait']);
   expect(turnsWith({ m3: { phase: 'stopping' } })).toEqual(['wait', 'stop']);
   // A master that waits for its own shard holds no other one up.
-  expect(turnsWith({ m1: { isReady: false } })).toEqual(['wait', 'stop']);
-  expect(turnsWith({ m0: { phase: 'stopping', server: { node: { slots: 0 } } } })).toEqual(['stop', 'stop']);
+  expect(turnsWith({ m1: { server: { isReady: false } } })).toEqual(['wait', 'stop']);
+  expect(turnsWith({ m0: { phase: 'stopping', view: { node: { slots: 0 } } } })).toEqual(['stop', 'stop']);
 });
 
 test('a member does not rely on the last report of one that has just gone silent', () => {

@@ -1,19 +1,18 @@
 /** Derives from the members' reports which shards remain, which are drained, and where their masters are. Pure. */
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { leavingShards } from '../../../member/decisions/layout.js';
-import { shardViewOf } from '../../../member/decisions/leadership.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
+import type { ShardView } from '../../../member/decisions/shard-view.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { hostsOf, shardName, type NamedShard } from '../../../member/model/layout.js';
+import { shardName } from '../../../member/model/layout.js';
 import {
-  addressOf,
   describeList,
-  serverName,
+  serverAddress,
   SHARD_SIZE,
   shortName,
   type MemberName,
 } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
-import { serverReportsOf } from '../../../member/model/server-reports.js';
 import { NotYet } from './retry.js';
 import type { ShardGoal } from './shard-masters.js';
 
@@ -23,46 +22,42 @@ import type { ShardGoal } from './shard-masters.js';
  * @param isPreview no shard needs slots yet
  * @throws NotYet
  */
-export function goalsOfShards(
-  reports: readonly Report[],
-  shards: readonly NamedShard[],
-  isPreview: boolean,
-): ShardGoal[] {
-  const servers = serverReportsOf(reports);
-  const masters = shards.map((shard) =>
-    masterAmong(
-      hostsOf(shard).map((member) => serverName(member, shard.number)),
-      servers,
-    ),
-  );
+export function goalsOfShards(reports: readonly Report[], isPreview: boolean): ShardGoal[] {
+  const shards = GroupView.of(reports)?.shards ?? [];
   const isCovered =
-    masters.reduce((sum, master) => sum + (master?.server?.node?.slots ?? 0), 0) === SLOT_COUNT;
-  return shards.flatMap((shard, index) => {
-    const isDraining = shard.isDraining === true;
-    const isLeftOut = masters[index] === null && isCovered && (isDraining || isPreview);
-    if (isLeftOut) return [];
-    const silent = shard.members.find((member) => !reports.some(({ name }) => name === member));
-    if (masters[index] === null && isCovered && silent !== undefined)
+    shards.reduce((sum, each) => sum + (each.isWritable ? each.slotCount : 0), 0) === SLOT_COUNT;
+  return shards.flatMap((shard) => {
+    const { named, members, isWritable } = shard;
+    if (named === undefined) return [];
+    const isDraining = named.isDraining === true;
+    if (!isWritable && isCovered && (isDraining || isPreview)) return [];
+    const silent = members.find((member) => !reports.some(({ name }) => name === member));
+    if (!isWritable && isCovered && silent !== undefined)
       throw new NotYet(
-        `${shardName(shard)} has no master yet, and needs ${shortName(silent)}, which does not answer`,
+        `${shardName(named)} has no master yet, and needs ${shortName(silent)}, which does not answer`,
       );
-    return goalOf(shardName(shard), masters[index], isDraining);
+    return goalOf(shardName(named), shard, isDraining);
   });
 }
 
 /** For `--cluster`, where the list decides which shards remain. @throws NotYet, ServeError */
 export function goalsOfCluster(reports: readonly Report[], future?: readonly MemberName[]): ShardGoal[] {
-  const [{ list, group, name }] = reports;
+  const [{ list, name }] = reports;
   const names = future ?? list.names;
   const other = reports.find(
     (each) => list.names.includes(each.name) && describeList(each.list) !== describeList(list),
   );
   if (other !== undefined) throw new NotYet(`${other.name} has another list of members than ${name}`);
-  const layout = group?.layout ?? null;
-  if (layout === null || layout.shards.length < Math.floor(list.names.length / SHARD_SIZE))
+  const groupView = GroupView.of(reports);
+  const layout = groupView?.group.layout ?? null;
+  if (
+    groupView === null ||
+    layout === null ||
+    layout.shards.length < Math.floor(list.names.length / SHARD_SIZE)
+  )
     throw new NotYet('the new members have not formed a shard yet');
   const leaving = leavingShards(layout, names);
-  return layout.shards.map((shard) => {
+  return layout.shards.map((shard, index) => {
     const { members } = shard;
     const isDraining = leaving.includes(shard);
     const kept = members.filter((member) => names.includes(member));
@@ -71,7 +66,7 @@ export function goalsOfCluster(reports: readonly Report[], future?: readonly Mem
         'REFUSED',
         `the shard of ${members.join(', ')} would lose two members. Remove fewer at a time.`,
       );
-    return goalOf(`the shard of ${shortName(members[0])}`, masterAmong(members, reports), isDraining);
+    return goalOf(`the shard of ${shortName(members[0])}`, groupView.shards[index], isDraining);
   });
 }
 
@@ -90,13 +85,11 @@ export function expectRolledOut(reports: readonly Report[], names: readonly Memb
   }
 }
 
-function masterAmong(servers: readonly MemberName[], reports: readonly Report[]): Report | null {
-  const own = reports.filter(({ name }) => servers.includes(name));
-  const { master, isWritable } = shardViewOf(servers, own, null);
-  return isWritable ? master : null;
-}
-
-function goalOf(name: string, master: Report | null, isDraining: boolean): ShardGoal {
-  if (master === null) throw new NotYet(`${name} has no master that accepts writes`);
-  return { name, isDraining, master: addressOf(master.name, 'clients') };
+function goalOf(name: string, { master, isWritable, named }: ShardView, isDraining: boolean): ShardGoal {
+  if (master === null || !isWritable) throw new NotYet(`${name} has no master that accepts writes`);
+  return {
+    name,
+    isDraining,
+    master: serverAddress(master.name, { list: { isCluster: true }, shard: named }),
+  };
 }

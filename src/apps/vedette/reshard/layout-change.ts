@@ -16,8 +16,7 @@ import {
   type ShardedLayout,
 } from '../../../member/model/layout.js';
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import { projectionOf } from '../../../member/model/server-reports.js';
+import { newestLayoutIn, type Report } from '../../../member/model/report.js';
 import { counted, enumerated } from '../../../operations/monitoring/format.js';
 import {
   describeMove,
@@ -115,8 +114,7 @@ export class LayoutChange {
   }
 
   private async readGoals(): Promise<ShardGoal[]> {
-    const { reports, layout } = await this.observe();
-    return goalsOfShards(reports, layout.shards, this.committed === null);
+    return goalsOfShards((await this.observe()).reports, this.committed === null);
   }
 
   /** @throws NotYet, ServeError if the data would not fit in that layout */
@@ -149,8 +147,8 @@ export class LayoutChange {
 }
 
 function layoutIn(reports: readonly Report[]): ShardedLayout {
-  const layout = projectionOf(reports)?.layout;
-  if (layout === undefined) throw new NotYet('the group has not formed yet');
+  const layout = newestLayoutIn(reports);
+  if (layout === null) throw new NotYet('the group has not formed yet');
   return layout;
 }
 

@@ -94,7 +94,7 @@ export function addGroupCommands(
     async (connect, _flags, command) => {
       if (membersOf(command).length > 1)
         command.error('error: name the one member whose data are to be kept');
-      const { acceptLoss } = await import('./orders.js');
+      const { acceptLoss } = await import('./accept-loss.js');
       const { access, member } = await connect();
       await acceptLoss(access, screen, member);
     },

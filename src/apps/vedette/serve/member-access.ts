@@ -10,7 +10,12 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { addressOf, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import {
+  addressOf,
+  serverAddress,
+  type MemberName,
+  type ServerScope,
+} from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { passwordHash, passwordToken } from '../../../member/model/users.js';
 import { askLeads } from '../../../member/components/lead-proof.js';
@@ -98,9 +103,9 @@ export class MemberAccess {
     return askMembersLoad(this.machine, [this.password() ?? []].flat(), reports);
   }
 
-  connectToServer(name: MemberName, { isCluster }: MemberList): ClientConnection {
+  connectToServer(name: MemberName, scope: ServerScope): ClientConnection {
     return new ClientConnection(this.machine, {
-      address: addressOf(name, isCluster ? 'clients' : 'server'),
+      address: serverAddress(name, scope),
       connectTimeoutMs: this.timeoutMs,
       callTimeoutMs: SERVER_TIMEOUT_MS,
       ...this.credentials,
@@ -108,8 +113,8 @@ export class MemberAccess {
   }
 
   /** Whether a member's server is a working master. It can be one while the member's own process hangs. */
-  async leads(name: MemberName, list: MemberList): Promise<boolean> {
-    const connection = this.connectToServer(name, list);
+  async leads(name: MemberName, scope: ServerScope): Promise<boolean> {
+    const connection = this.connectToServer(name, scope);
     const leads = await new Promise<boolean>((resolve) => askLeads(connection, resolve));
     connection.close();
     return leads;

@@ -1,5 +1,5 @@
 /** The topology of the members of `vedette serve`, for the observer. */
-import { formatAddress } from '../../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { RESERVED_DIRECTIVES } from '../../../base/config/scopes.js';
 import type {
@@ -9,18 +9,17 @@ import type {
 } from '../../../operations/monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../../operations/monitoring/reading/survey.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
-import { shardName } from '../../../member/model/layout.js';
+import { hostsIn, hostsOf, shardName } from '../../../member/model/layout.js';
 import {
   addressOf,
   isSharded,
-  serverName,
+  serverAddress,
   SHARD_SIZE,
   shortName,
   type MemberList,
   type MemberName,
 } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import { projectionOf, serverReportsOf } from '../../../member/model/server-reports.js';
+import { newestLayoutIn, type Report, type ServerReport } from '../../../member/model/report.js';
 import { shardedRosterOf } from './sharded-roster.js';
 import {
   listOfGroup,
@@ -40,17 +39,18 @@ export function targetOfMembers(
 ): Target {
   const usual = listOfGroup(list, reports());
   const { isCluster } = usual;
-  const byServer = <Value>(pick: (report: Report) => Value | undefined): Map<string, Value> =>
+  const byServer = <Value>(pick: (server: ServerReport) => Value | undefined): Map<string, Value> =>
     new Map(
-      serverReportsOf(reports()).flatMap((report) => {
-        const value = pick(report);
-        const address = formatAddress(addressOf(report.name, isCluster ? 'clients' : 'server'));
-        return value === undefined ? [] : [[address, value]];
-      }),
+      reports()
+        .flatMap(({ servers }) => servers)
+        .flatMap((server) => {
+          const value = pick(server);
+          return value === undefined ? [] : [[addressOfServer(server, usual), value]];
+        }),
     );
   return {
     mode: isCluster ? 'cluster' : 'sentinel',
-    seeds: seedNames(usual, reports()).map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),
+    seeds: seedsOf(usual, reports()),
     name: null,
     serverCredentials: credentials,
     sentinelCredentials: credentials,
@@ -59,10 +59,10 @@ export function targetOfMembers(
       reservedDirectives: RESERVED_DIRECTIVES,
       troubles: () => troublesIn(reports(), words),
       roster: () => {
-        const projection = projectionOf(reports());
-        return projection === null
+        const layout = newestLayoutIn(reports());
+        return layout === null
           ? rosterOf(list, reports(), words)
-          : shardedRosterOf(projection, list, reports(), words);
+          : shardedRosterOf(layout, list, reports(), words);
       },
       files: () => filesOf(reports()),
     },
@@ -73,28 +73,33 @@ export function targetOfMembers(
   };
 }
 
-/** With `--shards` the first server of each member. */
-function seedNames(list: MemberList, reports: readonly Report[]): readonly MemberName[] {
-  if (!isSharded(list)) return list.names;
-  const servers = [...(projectionOf(reports)?.servers ?? [])];
-  if (servers.length === 0) return list.names.map((name) => serverName(name, 1));
-  return [...new Map(servers.toReversed().map(([name, { member }]) => [member, name])).values()];
+function addressOfServer({ name, shard }: ServerReport, list: MemberList): string {
+  return formatAddress(serverAddress(name, { list, shard }));
 }
 
-function troublesIn(reports: readonly Report[], words: OrderWords): MemberTrouble[] {
-  const projection = projectionOf(reports);
-  return reports.flatMap((report) => {
-    const servers = projection?.reportsOf(report) ?? [];
-    return (servers.length === 0 ? [report] : servers).flatMap((each) =>
-      troubleIn(each, { projection, ...words }),
-    );
+/** With `--shards` the first server of each member. */
+function seedsOf(list: MemberList, reports: readonly Report[]): HostAndPort[] {
+  if (!isSharded(list))
+    return list.names.map((name) => addressOf(name, list.isCluster ? 'clients' : 'sentinel'));
+  const layout = newestLayoutIn(reports);
+  return (layout === null ? list.names : hostsIn(layout)).map((name) => {
+    const shard = layout?.shards.find((each) => hostsOf(each).includes(name)) ?? { number: 1 };
+    return serverAddress(name, { list, shard });
   });
 }
 
-function troubleIn({ name, list, trouble }: Report, words: OrderWords): MemberTrouble[] {
-  if (trouble === undefined) return [];
-  const command = trouble.command === null ? null : orderLine(trouble.command, words);
-  return [{ ...trouble, command, addresses: partAddresses(name, list) }];
+function troublesIn(reports: readonly Report[], words: OrderWords): MemberTrouble[] {
+  return reports.flatMap(({ name, list, trouble: ofMember, servers }) => {
+    const subjects =
+      isSharded(list) && servers.length > 0
+        ? servers.map((server) => ({ trouble: server.trouble, addresses: [addressOfServer(server, list)] }))
+        : [{ trouble: ofMember, addresses: partAddresses(name, list) }];
+    return subjects.flatMap(({ trouble, addresses }) =>
+      trouble === undefined
+        ? []
+        : { addresses, ...trouble, command: trouble.command && orderLine(trouble.command, words) },
+    );
+  });
 }
 
 function filesOf(reports: readonly Report[]): MemberFiles[] {
@@ -130,7 +135,7 @@ function placementsOf(reports: readonly Report[], words: OrderWords): Placement[
     shard,
   });
   if (!list.isCluster) return [placementOf(list.names)];
-  const sharded = projectionOf(reports)?.layout;
+  const sharded = newestLayoutIn(reports) ?? undefined;
   const canSpread = sharded !== undefined && new Set(zonesOf(list.names)).size >= SHARD_SIZE;
   const rebalanceCommand = canSpread ? orderLine(`vedette group rebalance ${first}`, words) : undefined;
   return ((sharded ?? group?.layout)?.shards ?? []).map(({ members }, index) => {

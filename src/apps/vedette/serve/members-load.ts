@@ -4,14 +4,13 @@ import { enumerated } from '../../../operations/monitoring/format.js';
 import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { shardName } from '../../../member/model/layout.js';
 import { addressOf, shortName, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import { projectionOf } from '../../../member/model/server-reports.js';
+import { newestLayoutIn, type Report } from '../../../member/model/report.js';
 import { joinedSlowLogs } from '../../../member/model/slow-log.js';
 import { passwordHash, passwordToken } from '../../../member/model/users.js';
 import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
 import { PEER_TIMEOUT_MS } from '../../../member/times.js';
+import { labelOfServer } from './sharded-roster.js';
 
 /** Each member with data has the whole slow log, unless it has just started or is cut off. */
 const ASKED_SLOW_LOGS = 3;
@@ -50,11 +49,9 @@ export async function askMembersLoad(
   const answers = (await Promise.all(reports.map(ask))).flat();
   const { entries } = joinedSlowLogs(answers.flatMap(({ slowLog }) => slowLog ?? []));
   const hasSlowLog = keepers.some(({ name }) => answers.some(({ report }) => report.name === name));
-  const projection = projectionOf(reports);
-  const labelOf = (server: MemberName): string => {
-    const home = projection?.servers.get(server);
-    return home === undefined ? shortName(server) : `${shortName(home.member)}/${shardName(home.shard)}`;
-  };
+  const layout = newestLayoutIn(reports);
+  const labelOf = (server: string): string =>
+    layout === null ? shortName(server as MemberName) : labelOfServer(layout, server);
   return {
     waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
     slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: labelOf(entry.member) })) : null,

@@ -76,7 +76,7 @@ export class RequestedMonitor {
     const { report, otherReports } = this.service;
     const rolesIn = (each: Report): unknown[] => [
       each.name,
-      (each.servers ?? [each]).map(({ isReady, server }) => [isReady, server?.master]),
+      each.servers.map(({ isReady, view }) => [isReady, view?.master]),
     ];
     return [report ?? [], otherReports].flat().map(rolesIn).join();
   }

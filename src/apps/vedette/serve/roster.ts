@@ -21,8 +21,7 @@ import {
 } from '../../../member/model/member-list.js';
 import { hostsOf } from '../../../member/model/layout.js';
 import { reasonIn, wordsOf, type Note } from '../../../member/model/note-kinds.js';
-import { sentenceOf, type Report } from '../../../member/model/report.js';
-import type { ServerProjection } from '../../../member/model/server-reports.js';
+import { sentenceOf, serverIn, type Report, type ServerReport } from '../../../member/model/report.js';
 import { MASTER_NAME } from '../../../member/components/configuration.js';
 import { notesOf } from './released-notes.js';
 
@@ -30,8 +29,6 @@ import { notesOf } from './released-notes.js';
 export interface OrderWords {
   readonly program: readonly string[];
   readonly options: readonly string[];
-  /** With `--shards` a command that names a server goes to the member that runs it. */
-  readonly projection?: ServerProjection | null;
 }
 
 export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
@@ -64,12 +61,8 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       reportPort: addressOf(name, 'peers').port,
       // While the list changes, each member does the job that its own list gives it.
       isWitness: (reportOf(name)?.list ?? usual).witnesses.includes(name),
-      hasServer: Boolean(reportOf(name)?.server),
-      silenceLimitMs: reportOf(name)?.silenceLimitMs,
-      wait: waitOf(reportOf(name)),
-      state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
-      serverWait: serverWaitOf(reportOf(name)),
+      ...serverStateOf(reportOf(name), serverIn(reportOf(name)), shortName),
     })),
     notes: notesIn(reports, words, (note) =>
       note.absent === undefined
@@ -82,8 +75,10 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
     })),
     failedLinks: reports.flatMap(failedLinksOf),
     // A member with another list counts the wrong copies.
-    losses: reports.filter((report) => !odd.includes(report)).flatMap((report) => lossesIn(report, words)),
-    outages: reports.flatMap(outagesIn),
+    losses: reports
+      .filter((report) => !odd.includes(report))
+      .flatMap((report) => lossesIn(report.name, notesOf(report), words, shortName)),
+    outages: reports.flatMap((report) => outagesIn(shortName(report.name), notesOf(report))),
     commandLine: (command) => orderLine(command, words),
     otherLists:
       odd.length === 0
@@ -159,37 +154,43 @@ export function partAddresses(name: MemberName, { isCluster }: MemberList): stri
 }
 
 /** @param command as a member writes it */
-export function orderLine(command: string, { program, options, projection }: OrderWords): string {
+export function orderLine(command: string, { program, options }: OrderWords): string {
   const [, ...words] = shown(command).split(' ');
-  const name = words.pop() as MemberName;
-  const member = shortName(projection?.servers.get(name)?.member ?? name);
+  const member = shortName(words.pop() as MemberName);
   return line([...program, ...words, member, ...options]);
 }
 
-function stateOf(report: Report | undefined): ListedMember['state'] {
+/** Gives the name under which a member's server is shown. */
+export type Label = (member: MemberName) => string;
+
+/** @param server undefined if the member has none, or has not created it yet */
+export function serverStateOf(
+  report: Report | undefined,
+  server: ServerReport | undefined,
+  label: Label,
+): Pick<ListedMember, 'hasServer' | 'silenceLimitMs' | 'wait' | 'state' | 'serverWait'> {
+  const wait = server?.view?.wait;
+  const note = server?.typedNotes?.find(({ holdsServerBack }) => holdsServerBack === true);
+  return {
+    hasServer: Boolean(server?.view),
+    silenceLimitMs: server?.silenceLimitMs,
+    wait: wait && { ...wait, voters: wait.voters.map(({ name, state }) => ({ name: label(name), state })) },
+    state: stateOf(report, server),
+    serverWait: note && shown(note.text),
+  };
+}
+
+function stateOf(report: Report | undefined, server: ServerReport | undefined): ListedMember['state'] {
   if (report === undefined) return 'silent';
-  if (report.hasFailingDisk === true || report.isFsyncOverdue === true) return 'disk fails';
-  if (report.hasDamagedFiles === true) return 'load fails';
+  const { hasFailingDisk, hasDamagedFiles, isReady } = server ?? report;
+  if (hasFailingDisk === true || server?.isFsyncOverdue === true) return 'disk fails';
+  if (hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
-  return report.isReady ? 'ready' : 'not ready';
+  return isReady ? 'ready' : 'not ready';
 }
 
-function waitOf(report: Report | undefined): ListedMember['wait'] {
-  const wait = report?.server?.wait;
-  return (
-    wait && { ...wait, voters: wait.voters.map(({ name, state }) => ({ name: shortName(name), state })) }
-  );
-}
-
-function outagesIn(report: Report): Roster['outages'] {
-  return notesOf(report).flatMap(({ kind, text }) =>
-    kind === 'outage' ? { author: shortName(report.name), reason: shown(text) } : [],
-  );
-}
-
-function serverWaitOf(report: Report | undefined): string | undefined {
-  const note = report && notesOf(report).find(({ holdsServerBack }) => holdsServerBack === true);
-  return note && shown(note.text);
+export function outagesIn(author: string, notes: readonly Note[]): Roster['outages'] {
+  return notes.flatMap(({ kind, text }) => (kind === 'outage' ? { author, reason: shown(text) } : []));
 }
 
 /** Each member tells a difference from its own side, so only the first note of such a kind is kept. */
@@ -226,16 +227,21 @@ function failedLinksOf(report: Report): Roster['failedLinks'] {
   );
 }
 
-function lossesIn(report: Report, words: OrderWords): LostCopies[] {
-  return notesOf(report).flatMap(({ loss, command, ...note }) =>
+export function lossesIn(
+  author: MemberName,
+  notes: readonly Note[],
+  words: OrderWords,
+  label: Label,
+): LostCopies[] {
+  return notes.flatMap(({ loss, command, ...note }) =>
     loss === undefined
       ? []
       : {
-          author: shortName(report.name),
-          emptied: [...loss.empty, ...loss.newcomers].map(shortName),
-          outdated: (loss.outdated ?? []).map(shortName),
-          silent: loss.silent.map(shortName),
-          best: loss.best === null ? null : shortName(loss.best),
+          author: label(author),
+          emptied: [...loss.empty, ...loss.newcomers].map(label),
+          outdated: (loss.outdated ?? []).map(label),
+          silent: loss.silent.map(label),
+          best: loss.best === null ? null : label(loss.best),
           lacksMasters: loss.lacksMasters === true,
           reason: shown(reasonIn(note)),
           text: shown(wordsOf(note)),

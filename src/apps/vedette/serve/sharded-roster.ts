@@ -1,44 +1,45 @@
-/** Presents a group with `--shards` to the observer as one entry for each server, with a name such as `a.example/shard-2`. Pure. */
-import { shardName } from '../../../member/model/layout.js';
-import { shortName, type MemberList } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import type { ServerProjection } from '../../../member/model/server-reports.js';
+/** The roster of a group with `--shards`. It has one entry for each server, with a name such as `a.example/shard-2`. Pure. */
+import { formatAddress } from '../../../client/address.js';
+import { hostsOf, shardName, type ShardedLayout, type ShardId } from '../../../member/model/layout.js';
+import {
+  serverName,
+  shortName,
+  type MemberList,
+  type MemberName,
+} from '../../../member/model/member-list.js';
+import { serverIn, type Report } from '../../../member/model/report.js';
+import { partsOf } from '../../../operations/monitoring/reading/member-text.js';
 import type { ListedMember, Roster } from '../../../operations/monitoring/reading/reading.js';
-import { rosterOf, type OrderWords } from './roster.js';
+import { lossesIn, orderLine, outagesIn, rosterOf, serverStateOf, type OrderWords } from './roster.js';
 
 export function shardedRosterOf(
-  projection: ServerProjection,
+  layout: ShardedLayout,
   list: MemberList,
   reports: readonly Report[],
   words: OrderWords,
 ): Roster {
   const machines = rosterOf(list, reports, words);
-  const servers = rosterOf(
-    projection.list,
-    reports.flatMap((report) => projection.reportsOf(report)),
-    { projection, ...words },
+  const servers = layout.shards.flatMap((shard) =>
+    hostsOf(shard).flatMap((member) => {
+      const report = reports.find(({ name }) => name === member);
+      if (report === undefined && member === shard.leaving) return [];
+      const server = serverIn(report, shard);
+      const label = (name: MemberName): string => serverLabel(name, shard);
+      return { member, shard, report, server, label, notes: server?.typedNotes ?? [] };
+    }),
   );
-  const homes = new Map(
-    [...projection.servers].map(([name, { member, shard }]) => [
-      shortName(name),
-      { machine: shortName(member), shard: shardName(shard) },
-    ]),
-  );
-  const label = (name: string): string => {
-    const home = homes.get(name);
-    return home === undefined ? name : `${home.machine}/${home.shard}`;
-  };
-  const members = servers.members.map((server): ListedMember => {
-    const { name, wait } = server;
-    const home = homes.get(name);
-    const { reportPort, refuses } = machines.members.find((each) => each.name === home?.machine) ?? {};
+  const members = servers.map(({ member, shard, report, server, label }): ListedMember => {
+    const machine = shortName(member);
+    const { reportPort, refuses } = machines.members.find(({ name }) => name === machine) ?? {};
     return {
-      ...server,
-      ...home,
-      name: label(name),
+      name: label(member),
+      machine,
+      shard: shardName(shard),
+      addresses: [serverName(member, shard.number)],
       reportPort,
       refuses,
-      wait: wait && { ...wait, voters: wait.voters.map((voter) => ({ ...voter, name: label(voter.name) })) },
+      isWitness: false,
+      ...serverStateOf(report, server, label),
     };
   });
   const spares = machines.members
@@ -47,16 +48,33 @@ export function shardedRosterOf(
   return {
     ...machines,
     members: [...members, ...spares],
-    losses: servers.losses.map((loss) => ({
-      ...loss,
-      author: label(loss.author),
-      emptied: loss.emptied.map(label),
-      outdated: loss.outdated.map(label),
-      silent: loss.silent.map(label),
-      best: loss.best && label(loss.best),
-    })),
-    outages: servers.outages.map((outage) => ({ ...outage, author: label(outage.author) })),
-    commandLine: (command) => servers.commandLine(command),
-    nameAt: (address, part) => label(servers.nameAt(address, part)),
+    losses: servers.flatMap(({ member, notes, label }) => lossesIn(member, notes, words, label)),
+    outages: servers.flatMap(({ member, notes, label }) => outagesIn(label(member), notes)),
+    // A command that names a server goes to the member that runs it.
+    commandLine: (command) =>
+      orderLine(
+        command.replace(/\S+$/, (name) => serverNamed(layout, name)?.member ?? name),
+        words,
+      ),
+    nameAt: (address) => labelOfServer(layout, formatAddress(partsOf(address))),
   };
+}
+
+/** @param name a `serverName`. It is its own label if the layout does not have that server. */
+export function labelOfServer(layout: ShardedLayout, name: string): string {
+  const server = serverNamed(layout, name);
+  return server === undefined ? name : serverLabel(server.member, server.shard);
+}
+
+function serverLabel(member: MemberName, shard: ShardId): string {
+  return `${shortName(member)}/${shardName(shard)}`;
+}
+
+function serverNamed(
+  { shards }: ShardedLayout,
+  name: string,
+): { member: MemberName; shard: ShardId } | undefined {
+  return shards
+    .flatMap((shard) => hostsOf(shard).map((member) => ({ member, shard })))
+    .find(({ member, shard }) => serverName(member, shard.number) === name);
 }

@@ -90,7 +90,7 @@ export class ServedTopology extends Topology {
     const access = new MemberAccess(this.platform, NO_LOGIN);
     const list = { names: this.names, witnesses: [], isCluster: false };
     for (const [index, member] of this.members.entries())
-      if (member.state === 'running' && (await access.leads(this.names[index], list))) return member;
+      if (member.state === 'running' && (await access.leads(this.names[index], { list }))) return member;
     return null;
   }
 

@@ -7,7 +7,7 @@ import { KeptConnection } from '../../../client/kept-connection.js';
 import type { Reply } from '../../../client/reply.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import type { ShardedLayout } from '../../../member/model/layout.js';
-import { addressOf, serverName, type MemberName } from '../../../member/model/member-list.js';
+import { serverAddress, type MemberName } from '../../../member/model/member-list.js';
 import type { LocalMember } from '../../../operations/monitoring/live/local-observer.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
 import type { Member } from '../../topologies/member.js';
@@ -27,7 +27,7 @@ export class ShardServers {
   ) {
     this.all = layout.shards.flatMap(({ number }) =>
       members.map((member, index): ShardServer => {
-        const address = addressOf(serverName(names[index], number), 'clients');
+        const address = serverAddress(names[index], { list: { isCluster: true }, shard: { number } });
         const connection = new KeptConnection(
           platform,
           address,

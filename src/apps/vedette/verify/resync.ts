@@ -13,7 +13,6 @@ import type { MemberAccess } from '../serve/member-access.js';
 import type { OrderWords } from '../serve/roster.js';
 import {
   POLL_MS,
-  serverIn,
   shardsOf,
   verificationOf,
   verifyShard,
@@ -140,7 +139,7 @@ async function call(
   { name, list, set }: Server,
   ...args: readonly string[]
 ): Promise<Reply> {
-  const connection = access.connectToServer(serverIn(set, name), list);
+  const connection = access.connectToServer(name, { list, shard: set.shard });
   try {
     return await connection.call(...args);
   } catch (error) {

@@ -4,12 +4,11 @@ import { isError } from '../../../base/platform/is-error.js';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
-import { shardViewOf } from '../../../member/decisions/leadership.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { hostsOf, shardName, type ShardId } from '../../../member/model/layout.js';
-import { dataMembers, serverName, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import { projectionOf, reportForShard } from '../../../member/model/server-reports.js';
+import { dataMembers, memberOfServer, type MemberName } from '../../../member/model/member-list.js';
+import { newestLayoutIn, type Report } from '../../../member/model/report.js';
 import {
   checkStateShape,
   namesIn,
@@ -25,7 +24,7 @@ import type { MemberAccess } from '../serve/member-access.js';
 export const POLL_MS = 100;
 /** A failover interrupts a check, and the next master repeats it. */
 const MASTER_LIMIT_MS = 15_000;
-const MOST_ATTEMPTS = 10;
+const MAX_ATTEMPTS = 10;
 const RETRY_MS = 500;
 
 export interface ShardResult extends CheckReport {
@@ -54,21 +53,15 @@ export function shardsOf(reports: readonly Report[]): ReplicaSet[] {
   const report = reports.find(({ group }) => group !== null);
   if (report === undefined) throw new ServeError('REFUSED', 'the group is not formed yet');
   return (
-    projectionOf(reports)?.layout.shards.map((shard) => ({ names: hostsOf(shard), shard })) ??
+    newestLayoutIn(reports)?.shards.map((shard) => ({ names: hostsOf(shard), shard })) ??
     report.group?.layout?.shards.map(({ members }) => ({ names: members })) ?? [
       { names: dataMembers(report.list) },
     ]
   );
 }
 
-/** The name of a member's server in this set. */
-export function serverIn({ shard }: ReplicaSet, member: MemberName): MemberName {
-  return shard === undefined ? member : serverName(member, shard.number);
-}
-
-function withMemberNames(report: CheckReport, set: ReplicaSet): CheckReport {
-  const memberOf = (server: string): string =>
-    set.names.find((name) => serverIn(set, name) === server) ?? server;
+function withMemberNames(report: CheckReport, { shard }: ReplicaSet): CheckReport {
+  const memberOf = (server: string): string => memberOfServer(server, shard?.number) ?? server;
   return {
     ...report,
     members: report.members.map((each) => ({ ...each, name: memberOf(each.name) })),
@@ -76,11 +69,12 @@ function withMemberNames(report: CheckReport, set: ReplicaSet): CheckReport {
   };
 }
 
-/** The reports of those that answer. */
-async function reportsOf(access: MemberAccess, { names, shard }: ReplicaSet): Promise<Report[]> {
+/** The report of the master's member; undefined if those that answer show no master. */
+async function masterOf(access: MemberAccess, { names, shard }: ReplicaSet): Promise<Report | undefined> {
   const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
   const reports = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
-  return shard === undefined ? reports : reports.map((report) => reportForShard(report, shard));
+  const master = GroupView.of(reports)?.shardOf({ name: names[0], shard })?.master;
+  return reports.find(({ name }) => name === master?.name);
 }
 
 /** The shards take turns, because they may share machines. @throws ServeError */
@@ -129,15 +123,15 @@ export async function verifyShard(
   let endMs = clock.monotonicMs() + MASTER_LIMIT_MS;
   for (
     let attempts = 0;
-    attempts < MOST_ATTEMPTS && clock.monotonicMs() < endMs;
+    attempts < MAX_ATTEMPTS && clock.monotonicMs() < endMs;
     await delay(timers, RETRY_MS)
   ) {
-    const { master } = shardViewOf(names, await reportsOf(access, set), null);
-    if (master === null) {
+    const master = await masterOf(access, set);
+    if (master === undefined) {
       onProgress({ stage: 'waiting for a master', percent: 0 });
       continue;
     }
-    const connection = access.connectToServer(serverIn(set, master.name), master.list);
+    const connection = access.connectToServer(master.name, { list: master.list, shard });
     try {
       const report = withMemberNames(await runCheck(access, connection, onProgress), set);
       const absent = names.filter((name) => !report.members.some((each) => each.name === name));

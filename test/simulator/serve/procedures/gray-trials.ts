@@ -43,7 +43,8 @@ class Trial {
 
   get areLinksSound(): boolean {
     return this.hosts.every(
-      (host) => this.steps.world.machine(host).member?.report.fitness?.links?.some(isDoubtful) === false,
+      (host) =>
+        this.steps.world.machine(host).member?.report.servers[0].fitness?.links?.some(isDoubtful) === false,
     );
   }
 

@@ -34,7 +34,7 @@ export function shrinkToOneAndBack(steps: Steps): boolean {
   if (
     !steps.expect(
       'liveness',
-      () => reportOf(last)?.server?.acknowledgements === 0,
+      () => reportOf(last)?.servers[0].view?.acknowledgements === 0,
       `${last} does not go on alone`,
     )
   )
@@ -44,7 +44,7 @@ export function shrinkToOneAndBack(steps: Steps): boolean {
   client.stop();
   restartWith(two);
   const isBack = (host: string): boolean =>
-    world.isReady(host) && reportOf(host)?.server?.acknowledgements === 1;
+    world.isReady(host) && reportOf(host)?.servers[0].view?.acknowledgements === 1;
   if (!steps.expect('liveness', () => two.every(isBack), `${master} does not return`)) return false;
   const loss = findLostWrite(world, client, () => false);
   if (loss !== null) scene.violate('durable-writes', loss);

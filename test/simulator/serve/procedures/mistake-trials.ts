@@ -53,7 +53,7 @@ export function makeClientMistake(steps: Steps, name: ClientMistakeName): boolea
   fix();
   const written = client.acknowledged.size;
   const isInOrder = (each: string): boolean =>
-    world.isReady(each) && world.machine(each).member?.report.stall?.outcome !== 'running';
+    world.isReady(each) && world.machine(each).member?.report.servers[0].stall?.outcome !== 'running';
   world.advance(MISTAKE_MS);
   const hasRecovered = (): boolean => roster.members.every(isInOrder) && client.acknowledged.size > written;
   if (!steps.expect('liveness', hasRecovered, `a member is not ready after the ${name}`)) return false;

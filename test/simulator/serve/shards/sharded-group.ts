@@ -83,10 +83,10 @@ export class ShardedGroup extends ServedMachines {
   describe(): string {
     const lines = this.machines.flatMap(({ name, state }) => {
       if (!this.world.isRunning(name)) return `${name} (${state}) does not run`;
-      const { isReady, notes, group, servers = [] } = this.world.machine(name).member!.report;
+      const { isReady, notes, group, servers } = this.world.machine(name).member!.report;
       return [
         `${name} (${state}) ${JSON.stringify({ isReady, layout: group?.layout?.version, notes })}`,
-        ...servers.map(({ shard, server }) => `  ${shard.number}: ${JSON.stringify(server)}`),
+        ...servers.map(({ shard, view }) => `  ${shard?.number}: ${JSON.stringify(view)}`),
       ];
     });
     return ['', JSON.stringify(this.shards), ...lines].join('\n  ');
@@ -103,7 +103,7 @@ export class ShardedGroup extends ServedMachines {
       const works = machine.isUp && this.serversOn(machine).filter(hasLoaded).length === servers.length;
       machine.followSyncs(works);
       // A member that wrongly reports this only makes the rules stricter.
-      const keepsUp = works && report?.isReady === true && servers.every(({ server }) => server?.counts);
+      const keepsUp = works && report?.isReady === true && servers.every(({ view }) => view?.isInSync);
       machine.keepingUpSinceMs = keepsUp ? (machine.keepingUpSinceMs ?? world.nowMs) : null;
       if (world.nowMs - (machine.keepingUpSinceMs ?? Infinity) >= KEEPING_UP_MS) machine.state = 'whole';
     }

@@ -4,18 +4,15 @@ import { createNodePlatform } from '../../../../src/base/platform/node/index.js'
 import type { MemberName } from '../../../../src/member/model/member-list.js';
 import type { Screen } from '../../../../src/apps/vedette/screen.js';
 import type { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
-import { acceptLoss } from '../../../../src/apps/vedette/serve/orders.js';
+import { acceptLoss } from '../../../../src/apps/vedette/serve/accept-loss.js';
+import { reportOf } from '../../../support/reports.js';
 
-const FOLLOWING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
-const WAITING = { ...FOLLOWING, counts: false };
-
-function reportOf(name: string, server: unknown) {
-  return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'], witnesses: [] } };
-}
+const FOLLOWING = { master: 'b:6379', isLeading: false, isInSync: true, term: 9 };
+const WAITING = { ...FOLLOWING, isInSync: false };
 
 /** Resolves to the printed lines. Each question and each order takes one of `servers`. */
-async function run(servers: unknown[], others: readonly object[] = [], leader?: string): Promise<string[]> {
-  const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()));
+async function run(servers: object[], others: readonly object[] = [], leader?: string): Promise<string[]> {
+  const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()!));
   const leads = (name: string) => Promise.resolve(name === leader);
   const access = {
     machine: createNodePlatform(),
@@ -31,8 +28,8 @@ async function run(servers: unknown[], others: readonly object[] = [], leader?: 
 }
 
 it.each([
-  ['a:6379', { master: null, isLeading: true, counts: false, term: 10 }],
-  ['c:6379', { master: 'c:6379', isLeading: false, counts: true, term: 11 }],
+  ['a:6379', { master: null, isLeading: true, isInSync: false, term: 10 }],
+  ['c:6379', { master: 'c:6379', isLeading: false, isInSync: true, term: 11 }],
 ])('ends when %s leads in a later term', async (master, last) => {
   const servers = [WAITING, WAITING, FOLLOWING, last];
   expect(await run(servers)).toEqual([

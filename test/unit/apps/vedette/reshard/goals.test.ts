@@ -6,6 +6,7 @@ import {
   goalsOfCluster,
   removesShards,
 } from '../../../../../src/apps/vedette/reshard/goals.js';
+import { reportOf } from '../../../../support/reports.js';
 
 const shardOf = (shard: number): MemberName[] =>
   [0, 1, 2].map((index) => parseMemberName(`s${shard}-${index}`));
@@ -24,8 +25,7 @@ function cluster(...slots: number[]): Report[] {
     members.map((name, index) => {
       const isLeading = index === 0;
       const node = { id: `${shard}${index}`, slots: isLeading ? slots[shard] : 0 };
-      const server = { master: isLeading ? null : members[0], isLeading, counts: true, node };
-      return { ...common, name, server } as unknown as Report;
+      return reportOf(name, { master: isLeading ? null : members[0], isLeading, node }, common);
     }),
   );
 }

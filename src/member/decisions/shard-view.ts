@@ -1,0 +1,148 @@
+/**
+ * The roles in one shard; a group is one shard. A report can be older than an election, so no other code believes what a peer
+ * says of its own role. Only group-view.ts creates these views. Pure.
+ */
+import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
+import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
+import type { NamedShard } from '../model/layout.js';
+import type { MemberName } from '../model/member-list.js';
+import type { ServerReport, ServerView } from '../model/report.js';
+
+export interface Leader {
+  readonly name: MemberName;
+  /** 0 without durable mode. */
+  readonly term: number;
+}
+
+/** A server says that it leads, or that it is in sync with a leader. */
+interface Claim extends Leader {
+  readonly source: ServerReport;
+  readonly view: ServerView;
+}
+
+export class ShardView {
+  /** The latest known leader. It may be known only from its replicas, because its member may hang or be unlisted. */
+  readonly leader: Leader | null = null;
+  /** The leader's record, if that confirms the role. Without durable mode there is no election, so it must also be the announced one. */
+  readonly master: ServerReport | null = null;
+  /** The voters of the master's committed record; null if they are unknown. */
+  readonly voters: readonly MemberName[] | null = null;
+  /** The master has enough replicas to acknowledge writes. */
+  readonly isWritable: boolean = false;
+
+  /**
+   * @param members those that should vote, with a witness
+   * @param servers those of the members that answer, and any that is leaving
+   * @param announced the master of the newest announcement; null in a cluster, which has none
+   * @param named the entry in the layout of `--shards`
+   */
+  constructor(
+    readonly members: readonly MemberName[],
+    readonly servers: readonly ServerReport[],
+    announced: MemberName | null = null,
+    readonly named?: NamedShard,
+  ) {
+    const claims = servers.flatMap((source) => claimOf(source, servers) ?? []);
+    const best = claims.sort((a, b) => compareClaims(b, a, announced)).at(0);
+    if (best === undefined) return;
+    const { name, term, source, view } = best;
+    this.leader = { name, term };
+    if (!view.isLeading || (view.acknowledgements === 0 && name !== (announced ?? name))) return;
+    this.master = source;
+    this.voters = view.committed?.voters ?? null;
+    this.isWritable = view.isInSync;
+  }
+
+  /** No server is in sync, so nothing shows that the shard takes writes. */
+  get isDown(): boolean {
+    return !this.servers.some(({ name }) => this.isInSync(name));
+  }
+
+  /** The number of slots of the master; 0 without one. */
+  get slotCount(): number {
+    return this.master?.view?.node?.slots ?? 0;
+  }
+
+  /** Undefined if that member does not answer, or has not created its server yet. */
+  serverOf(name: MemberName): ServerReport | undefined {
+    return this.servers.find((server) => server.name === name);
+  }
+
+  viewOf(name: MemberName): ServerView | null {
+    return this.serverOf(name)?.view ?? null;
+  }
+
+  /** The records of those members whose servers answer. */
+  serversOf(names: readonly MemberName[]): ServerReport[] {
+    return names.flatMap((name) => this.serverOf(name) ?? []);
+  }
+
+  isLeader(name: MemberName): boolean {
+    return this.leader?.name === name && this.viewOf(name)?.isLeading === true;
+  }
+
+  /** Whether this is the leader with enough replicas, or a replica that is in sync in the leader's term. */
+  isInSync(name: MemberName): boolean {
+    const view = this.viewOf(name);
+    if (view?.isInSync !== true) return false;
+    return view.isLeading ? this.leader?.name === name : view.term >= (this.leader?.term ?? 0);
+  }
+
+  /** The master with which this server is in sync; null if it is none of its replicas. */
+  masterFollowedBy(name: MemberName): MemberName | null {
+    return this.isInSync(name) ? (this.viewOf(name)?.master ?? null) : null;
+  }
+
+  /** Whether another server takes writes in a later term. Without durable mode all terms are 0, and the announcement decides. */
+  hasReplaced({ name, term }: Leader): boolean {
+    const { leader } = this;
+    return this.isWritable && leader !== null && leader.name !== name && (leader.term > term || term === 0);
+  }
+
+  /** Undefined while no master confirms a committed record. */
+  hasVote(name: MemberName): boolean | undefined {
+    return this.voters?.includes(name);
+  }
+}
+
+export function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
+  return { term: { number: term, owner: termOwner as MemberId }, offset };
+}
+
+/** The server with the most data; null if none of these runs. A replica can seem to be ahead of its master, because their reports are from different moments. */
+export function bestCopy(servers: readonly ServerReport[]): ServerReport | null {
+  const longest = servers
+    .flatMap((server) => (server.view === null ? [] : { server, history: historyOf(server.view) }))
+    .sort((a, b) => compareHistories(b.history, a.history) || (a.server.name < b.server.name ? -1 : 1))
+    .at(0)?.server;
+  if (longest === undefined) return null;
+  const isItsMaster = ({ name, view }: ServerReport): boolean =>
+    name === longest.view?.master && view?.isLeading === true && view.term === longest.view.term;
+  return servers.find(isItsMaster) ?? longest;
+}
+
+function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim | null {
+  const { view } = source;
+  if (view === null) return null;
+  const { master, term } = view;
+  if (view.isLeading) return { name: source.name, term, source, view };
+  // A cluster node knows its master by an address, which need not be a member's name.
+  if (master === null || view.node !== null || !view.isInSync || term === 0) return null;
+  const isRedundant = servers.some((other) => other.name === master && other.view?.isLeading === true);
+  return isRedundant ? null : { name: master, term, source, view };
+}
+
+/** The term decides, because a former leader may not know of its successor yet. Only a node without slots has terms of its own. */
+function compareClaims(a: Claim, b: Claim, announced: MemberName | null): number {
+  const by = (rank: (claim: Claim) => boolean | number): number => Number(rank(a)) - Number(rank(b));
+  return (
+    by(({ view }) => (view.node?.slots ?? 0) > 0) ||
+    by(({ term }) => term) ||
+    by(({ view }) => view.isLeading) ||
+    by(({ view }) => view.acknowledgements > 0) ||
+    by(({ view }) => view.isInSync) ||
+    by(({ name }) => name === announced) ||
+    compareHistories(historyOf(a.view), historyOf(b.view)) ||
+    (a.name < b.name ? 1 : -1)
+  );
+}
