@@ -24,9 +24,11 @@ import { ANNOUNCED, type OpenedNodes } from './nodes-file/opening.js';
 import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
 import { chooseMigration } from './rules/migration-choice.js';
+import type { ForcedSlots } from './shard-elections/forced-slots.js';
 import type { KnownNode } from './view/node.js';
 import { slotOwnerAtShutdown } from './shutdown-options.js';
 import type { ClusterView } from './view/cluster-view.js';
+import type { SlotSet } from './view/slots.js';
 import { WorkScheduler } from './work-scheduler.js';
 
 export interface ClusterParts {
@@ -105,6 +107,15 @@ export class Cluster implements BusHandler {
   /** For the CLUSTER commands. */
   get actions(): ClusterActions {
     return this.parts.actions;
+  }
+
+  get forcedSlots(): ForcedSlots {
+    return this.parts.forcedSlots;
+  }
+
+  /** The slots that the data of this replica have; null for a master, and without shard elections. */
+  get replicatedSlots(): SlotSet | null {
+    return this.view.myself.isMaster ? null : this.parts.committedSlots.slots;
   }
 
   get events(): FailoverEventPublisher {

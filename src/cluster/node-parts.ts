@@ -41,6 +41,7 @@ import { Voter } from './voter.js';
 import type { WorkScheduler } from './work-scheduler.js';
 import { shardAddresses } from './view/ports.js';
 import { CommittedSlots } from './shard-elections/committed-slots.js';
+import { ForcedSlots } from './shard-elections/forced-slots.js';
 import { ShardEpoch } from './shard-elections/shard-epoch.js';
 import { ShardRole } from './shard-elections/shard-role.js';
 import { SlotDisputes } from './shard-elections/slot-disputes.js';
@@ -62,6 +63,7 @@ export interface NodeParts {
   readonly candidate: Candidate;
   readonly committedSlots: CommittedSlots;
   readonly disputes: SlotDisputes;
+  readonly forcedSlots: ForcedSlots;
   readonly shardRole: ShardRole;
   readonly deadMasters: DeadMasters;
   readonly detector: FailureDetector;
@@ -305,6 +307,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     candidate,
     committedSlots,
     disputes,
+    forcedSlots: new ForcedSlots({ context, actions, disputes, ownership, openSlots, messenger, state }),
     shardRole,
     deadMasters,
     detector,

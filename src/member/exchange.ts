@@ -25,7 +25,7 @@ import { ProxyLatencies } from './peers/proxy-latencies.js';
 import type { Peers } from './peers/peers.js';
 import {
   askMember,
-  type Order,
+  type OrderRequest,
   type OrderDone,
   type PeerAnswer,
   type PeerRequest,
@@ -54,7 +54,7 @@ interface ExchangeOwner {
   offset(): number | null;
   push(topic: Topic): void;
   proxy(): Proxy | null;
-  carryOut(order: Order, subject: string, done: OrderDone): void;
+  carryOut(request: OrderRequest, done: OrderDone): void;
 }
 
 export class Exchange {
@@ -174,12 +174,14 @@ export class Exchange {
     this.noteSender(request, entry);
     if (order === null)
       return reply(this.answerTo(request, entry), request.subscribes && this.subscription(request, entry));
-    this.owner.carryOut(order, request.subject ?? '', (refusal, results) =>
-      reply(
-        refusal === null
-          ? { ...this.answerTo(request, entry), outcome: 'OK', ...results }
-          : new ReplyError(`REFUSED ${refusal}`),
-      ),
+    this.owner.carryOut(
+      { order, subject: request.subject ?? '', lostSlots: request.lostSlots ?? '' },
+      (refusal, results) =>
+        reply(
+          refusal === null
+            ? { ...this.answerTo(request, entry), outcome: 'OK', ...results }
+            : new ReplyError(`REFUSED ${refusal}`),
+        ),
     );
   };
 

@@ -41,13 +41,13 @@ import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
-import { carryOut, type OrderContext } from './orders.js';
+import { carryOut, LOSSY_ORDERS, type OrderContext } from './orders.js';
 import { namesToAsk } from './decisions/watched-members.js';
 import { ownReport, type MemberParts } from './own-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
-import type { Order, OrderDone } from './peers/protocol.js';
+import type { OrderDone, OrderRequest } from './peers/protocol.js';
 import { Repair } from './repair/repair.js';
 import type { Servers } from './supervision/servers.js';
 import { ShardServers } from './supervision/shard-servers.js';
@@ -160,7 +160,7 @@ export class Member {
         offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
-        carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
+        carryOut: (request, done) => this.takeOrder(request, done),
       },
     );
     const context = {
@@ -373,7 +373,7 @@ export class Member {
     this.schedule.sample([
       settings.passwords(),
       settings.presentList?.(),
-      supervisors.map(({ fitness }) => fitness.report),
+      supervisors.map(({ fitness, usedBytes }) => [fitness.report, usedBytes]),
     ]);
   }
 
@@ -438,7 +438,11 @@ export class Member {
     const { settings, servers, admitter } = this;
     const groupView = new GroupView(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
-    this.peers.watch([...namesToAsk(groupView), ...formerNames, ...this.departure.successors]);
+    this.peers.watch([
+      ...namesToAsk(groupView, this.exchange.visitors.names),
+      ...formerNames,
+      ...this.departure.successors,
+    ]);
     if (this.phase === 'retired') return;
     if (groupView.isStranger) return this.stop(this.strangerError());
     const isBehind = this.secretController.adopt(groupView.contacts);
@@ -506,10 +510,10 @@ export class Member {
     });
   }
 
-  private takeOrder(order: Order, subject: string, done: OrderDone): void {
-    const carry = (): void => carryOut(this.orderContext(), order, subject, done);
+  private takeOrder(request: OrderRequest, done: OrderDone): void {
+    const carry = (): void => carryOut(this.orderContext(), request, done);
     // A member with more of the data may have come back since the last reports.
-    if (order === 'accept-loss') this.peers.afterRound(carry);
+    if (LOSSY_ORDERS.includes(request.order)) this.peers.afterRound(carry);
     else carry();
   }
 

@@ -12,14 +12,15 @@ import { objectionToLoss } from './decisions/accept-loss.js';
 import { GroupView } from './decisions/group-view.js';
 import { LocalView } from './decisions/local-view.js';
 import type { Folder } from './directory/folder.js';
-import { decideChange, decideFinish } from './decisions/sharded-layout.js';
-import { layoutRequestShape } from './model/layout.js';
+import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
+import { layoutRequestShape, shardIdShape } from './model/layout.js';
 import { serverName } from './model/member-list.js';
 import { wordsOf } from './model/note-kinds.js';
 import { sentenceOf, type Report } from './model/report.js';
+import { parseSlots } from './model/slot-ranges.js';
 import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
-import type { Order, OrderDone } from './peers/protocol.js';
+import type { Order, OrderDone, OrderRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
 import type { Supervisor } from './supervision/supervisor.js';
 
@@ -38,7 +39,11 @@ export interface OrderContext {
   readonly admitter: Admitter;
 }
 
-export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
+/** These give data up, so they are judged by reports from after the request. */
+export const LOSSY_ORDERS: readonly Order[] = ['accept-loss', 'empty-shard', 'adopt-slots'];
+
+export function carryOut(context: OrderContext, request: OrderRequest, done: OrderDone): void {
+  const { order, subject } = request;
   const { report, servers, folder, peers, administrator } = context;
   if (order === 'prove-lead') return proveLead(supervisorOf(servers, subject)?.access.link ?? null, done);
   if (order === 'list-changes') {
@@ -46,7 +51,7 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`Received the admin command ${order}.`);
-  if (order === 'change-layout' || order === 'finish-layout')
+  if (order === 'change-layout' || order === 'finish-layout' || order === 'empty-shard')
     return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has stopped; try again');
@@ -62,12 +67,13 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
       if (servers.haveBegun || groupView === null)
         return done('this member was not started from a copied data directory');
       return done(context.admitter.separateByOrder(groupView));
-    case 'accept-loss': {
+    case 'accept-loss':
+    case 'adopt-slots': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
       if (!servers.haveBegun || groupView === null) return done('this member has no group yet');
       if (!groupView.hasAskedAll)
         return done('this member has not contacted all other members yet; try again');
-      return acceptLoss(context, groupView, subject, done);
+      return acceptLoss(context, groupView, request, done);
     }
     case 'inspect-source':
     case 'take-over':
@@ -85,7 +91,12 @@ function changeLayout(
   const { layouts } = servers;
   if (layouts === null) return done('this group was set up without --shards');
   if (!isRunning || !servers.haveBegun) return done('this member has not joined a group; try again');
-  if (order === 'finish-layout') return layouts.request((_, layout) => decideFinish(layout), done);
+  if (order === 'finish-layout') return layouts.request(decideFinish, done);
+  if (order === 'empty-shard') {
+    const id = parseJson(subject, shardIdShape);
+    if (id === null) return done('the requested shard is not valid');
+    return layouts.request((groupView, layout) => decideEmptying(groupView, layout, id), done);
+  }
   const request = parseJson(subject, layoutRequestShape);
   if (request === null) return done('the requested layout is not valid');
   layouts.request((groupView, layout) => decideChange(groupView, layout, request), done);
@@ -99,13 +110,23 @@ function supervisorOf({ supervisors }: Servers, subject: string): Supervisor | u
   );
 }
 
-function acceptLoss({ servers }: OrderContext, groupView: GroupView, subject: string, done: OrderDone): void {
+function acceptLoss(
+  { servers }: OrderContext,
+  groupView: GroupView,
+  { order, subject, lostSlots }: OrderRequest,
+  done: OrderDone,
+): void {
   const supervisor = supervisorOf(servers, subject);
   const local = supervisor && LocalView.of(groupView, supervisor.shard);
   if (!local || !supervisor.controller) return done('this member has no server of that shard');
   const { trouble } = local.own;
+  const { controller } = supervisor;
+  if (order === 'adopt-slots') {
+    if (controller.recovery === null) return done('this group has no slots');
+    return controller.recovery.adopt(local, parseSlots(lostSlots), done);
+  }
   const objection = trouble === undefined ? objectionToLoss(local) : sentenceOf(trouble);
-  if (objection === null) supervisor.controller.acceptLoss(local, done);
+  if (objection === null) controller.acceptLoss(local, lostSlots, done);
   else done(objection);
 }
 

@@ -1,6 +1,7 @@
 /** Assembles a member's report from its parts. */
 import type { Logger } from '../base/log/logger.js';
 import type { Administrator } from './access/administrator.js';
+import { machineMemoryOf } from './access/config-files.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import type { KnownAddresses } from './addresses/known-addresses.js';
@@ -54,6 +55,7 @@ export function ownReport(parts: MemberParts, status: MemberStatus): Report {
     zone: settings.zone,
     machine: settings.machineName,
     shardLabel: settings.shardLabel,
+    memory: machineMemoryOf(settings, parts.ledger),
     group: state.group,
     roster: folder.pending === null ? parts.forming.roster : null,
     hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,

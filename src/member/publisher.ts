@@ -40,7 +40,12 @@ export class Publisher {
       reachedRuns,
       addresses,
       report.typedNotes,
-      servers.map(({ typedNotes, fitness, silenceLimitMs }) => [typedNotes, fitness, silenceLimitMs]),
+      servers.map(({ typedNotes, fitness, silenceLimitMs, usedBytes }) => [
+        typedNotes,
+        fitness,
+        silenceLimitMs,
+        usedBytes,
+      ]),
     ]);
     const isRevised =
       this.hasChanged('urgent', urgent) ||
@@ -80,5 +85,6 @@ function urgentPartOf(report: ServerReport): object {
     fitness: fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state])),
     typedNotes: undefined,
     silenceLimitMs: undefined,
+    usedBytes: undefined,
   };
 }

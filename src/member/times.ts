@@ -197,5 +197,9 @@ export const REMOVED_STOP_DELAY_MS = 60_000;
 export const UNREADY_STOP_DELAY_MS = 15_000;
 /** A Kubernetes Secret reaches all pods within this time. */
 export const ROTATION_MS = 120_000;
+/** The files of a removed server that may have the last copy of a write are kept for at least this time. */
+export const SET_ASIDE_RETENTION_MS = 14 * 86_400_000;
+/** They are deleted only when the group has been healthy for this time. */
+export const SETTLED_GROUP_MS = 86_400_000;
 /** A stall is remembered for this time, because it may come again, and an operator needs time to look. */
 export const STALL_MEMORY_MS = 15 * 60_000;

@@ -8,6 +8,7 @@ import type { MoveRecords } from '../move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { greatestEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
+import type { SlotSet } from '../view/slots.js';
 import { ownedRecord, OwnershipRecords, tookRecord, UNOWNED } from './ownership-records.js';
 
 export class CommittedSlots {
@@ -21,6 +22,11 @@ export class CommittedSlots {
   ) {
     records.add(this.recorded);
     context.view.electsInShard &&= context.values['cluster-shard-elections'];
+  }
+
+  /** The slots that this node's dataset has; null without a record. */
+  get slots(): SlotSet | null {
+    return this.recorded.owned?.slots ?? null;
   }
 
   /** This node has loaded its dataset. */

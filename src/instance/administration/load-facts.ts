@@ -13,11 +13,19 @@ export class LoadFacts {
   constructor(private readonly server: Server) {}
 
   read(): Record<string, string | number> {
-    const { overload } = this.server.runQueue;
+    const {
+      runQueue: { overload },
+      keyspace,
+      memory,
+      clients,
+    } = this.server;
     this.sampleCpu();
     return {
       idle: Number(this.server.cronTimer.isResting),
       used_cores: this.usedCores.toFixed(3),
+      key_count: keyspace.size,
+      // What another server would need for the same data.
+      needed_bytes: memory.read() - memory.notCountedBytes - clients.memoryBytes,
       ...(overload && {
         overload_command: overload.command,
         overload_client: describeOrigin(overload.client),

@@ -4,6 +4,8 @@
  * The reply to `MEMBER READ` has the number of changes so far, the fields in the form of INFO, the record, and new entries of the slow log.
  */
 import { formatAddress } from '../../client/address.js';
+import type { Cluster } from '../../cluster/cluster.js';
+import { formatRanges } from '../../cluster/view/slot-ranges.js';
 import { formatRecord } from '../../failover/durable/group-record.js';
 import { writeGroupFields } from '../../replication/group/group-section.js';
 import { isShownAsMaster, writeReplicationFields } from '../../replication/info-section.js';
@@ -28,7 +30,7 @@ const SHOWN_DIRECTIVES = [
 
 export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
-  cluster: { readonly fingerprint: string } | null = null;
+  cluster: Pick<Cluster, 'view' | 'replicatedSlots'> | null = null;
   rewriteDeferredAtMs = -Infinity;
   private revision = 0;
   private configChanges = 0;
@@ -101,6 +103,8 @@ export class MemberView {
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
+    const slots = this.cluster?.replicatedSlots ?? null;
+    if (slots !== null) info.field('replicated_slots', formatRanges(slots));
     return info.toString();
   }
 
@@ -166,7 +170,7 @@ export class MemberView {
       group.hasStarted,
       this.configChanges,
       this.server.datasetClock.correctionMs,
-      this.cluster?.fingerprint,
+      this.cluster?.view.fingerprint,
       this.slowLog.revision,
       this.server.runQueue.overload?.command,
     ].join();

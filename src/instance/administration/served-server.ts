@@ -14,6 +14,8 @@ import type { Cluster } from '../../cluster/cluster.js';
 import type { Replication } from '../../replication/replication.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
+import { parseRanges } from '../../cluster/view/slot-ranges.js';
+import { SlotSet } from '../../cluster/view/slots.js';
 import type { Administration } from '../../engine/server/administration.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
@@ -210,6 +212,8 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
     if (request.isWord(1, 'clock')) return this.correctClock(client, request.text(2));
     if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
+    if (request.isWord(1, 'promote')) return this.forceSlots(client, 'promote', request.text(2));
+    if (request.isWord(1, 'adopt')) return this.forceSlots(client, 'adopt', request.text(2));
     if (request.isWord(1, 'rewrites')) {
       this.mayRewrite = !request.isWord(2, 'defer');
       return reply.ok();
@@ -256,6 +260,16 @@ export class ServedServer implements Administration {
     if (takeover === null) return reply.error('ERR Invalid takeover');
     reply.ok();
     takeOver(this.server, this.replication, this.cluster(), takeover);
+  }
+
+  private forceSlots({ reply }: Client, action: 'promote' | 'adopt', ranges: string): void {
+    const slots = ranges === '' ? new SlotSet() : parseRanges(ranges);
+    const cluster = this.server.persistenceStatus.loading === null ? this.cluster() : null;
+    if (slots === null || cluster === null)
+      return reply.error('ERR Invalid slots, or no running cluster node');
+    const refusal = cluster.forcedSlots[action](slots);
+    if (refusal === null) reply.ok();
+    else reply.error(`ERR ${refusal}`);
   }
 
   private tellChanges({ reply }: Client): void {

@@ -4,8 +4,7 @@
  */
 
 import { hasAdministeringMember, ServedServer } from '../administration/served-server.js';
-import { ConfigFileError } from '../../base/config/errors.js';
-import type { ConfigLine } from '../../base/config/errors.js';
+import { ConfigFileError, type ConfigLine } from '../../base/config/errors.js';
 import { registerConfigDebugging } from '../../engine/commands/config.js';
 import { dataCommands } from '../../engine/commands/index.js';
 import { addServerSections } from '../../engine/commands/info/index.js';
@@ -74,7 +73,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);
   if (served !== null) {
-    served.view.cluster = cluster?.view ?? null;
+    served.view.cluster = cluster;
     server.clients.ownTraffic.hide();
   }
   server.acl.loadAtStart(lines.users);

@@ -17,6 +17,7 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
+import type { MachineMemory } from '../model/memory-budget.js';
 import type { AccessReport } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { Ledger } from './ledger.js';
@@ -145,8 +146,19 @@ export class ConfigFiles {
 }
 
 /** A flag that sets a directive counts as a line of the file, so that its edit replaces an earlier CONFIG SET too. */
-export function flagLinesOf({ isMaxMemoryGiven, maxMemoryBytes }: MemberSettings): Assignment[] {
-  return isMaxMemoryGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(maxMemoryBytes)]]] : [];
+export function flagLinesOf({ isBudgetGiven, memoryBudgetBytes }: MemberSettings): Assignment[] {
+  return isBudgetGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(memoryBudgetBytes)]]] : [];
+}
+
+/** The memory of this member's machine, with the `maxmemory` that its servers have or would get. */
+export function machineMemoryOf(settings: MemberSettings, { changes }: Ledger): MachineMemory {
+  const { totalMemoryBytes: totalBytes, memoryBudgetBytes, isBudgetGiven, config } = settings;
+  const sharedBytes = Number(changes.get(subjectOf('setting', 'maxmemory'))?.words?.[0]);
+  // CONFIG SET accepts more than a number can hold exactly.
+  const exact = (bytes: number): number => Math.min(bytes, Number.MAX_SAFE_INTEGER);
+  if (sharedBytes >= 0) return { totalBytes, budgetBytes: exact(sharedBytes), source: 'group' };
+  const source = isBudgetGiven === true || config.memoryBudgetBytes !== undefined ? 'member' : 'default';
+  return { totalBytes, budgetBytes: exact(config.memoryBudgetBytes ?? memoryBudgetBytes), source };
 }
 
 /** The value that a command or this member's file has given a directive. */

@@ -50,7 +50,14 @@ function renamedLayout(layout: ShardedLayout, rename: Renaming): ShardedLayout {
     target: shard.target.map(rename),
     leaving: shard.leaving && rename(shard.leaving),
   }));
-  return { ...layout, shards, machines: layout.machines.map(rename) };
+  const memory = layout.memory?.map((each) => ({ ...each, name: rename(each.name) }));
+  return {
+    ...layout,
+    shards,
+    machines: layout.machines.map(rename),
+    memory,
+    drained: layout.drained?.map(rename),
+  };
 }
 
 /** A second call changes nothing, so a crash in between does no harm. @throws the system's error */

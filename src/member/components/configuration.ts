@@ -45,9 +45,9 @@ export type ServerRole =
 /** @param loadsSnapshot the data are in a snapshot, which a server with `appendonly yes` would ignore */
 export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSnapshot: boolean): string[] {
   const { settings, users, passwordHashes } = facts;
-  const { config, maxMemoryBytes, bufferBytes, zone } = settings;
+  const { config, memoryBudgetBytes, bufferBytes, zone } = settings;
   return [
-    `maxmemory ${maxMemoryBytes}`,
+    `maxmemory ${memoryBudgetBytes}`,
     ...(config.hasBacklogSize === true ? [] : ['repl-backlog-follows-maxmemory yes']),
     'maxmemory-clients 50%',
     ...(bufferBytes === undefined ? [] : bufferLines(bufferBytes, config.hasOutputLimits === true)),

@@ -50,6 +50,8 @@ export interface PartContext {
   readonly schedule: Deadlines;
   /** False while the server's files are damaged or its disk fails. */
   mayStart(): boolean;
+  /** False while its disk fails or its files are gone. Then the process may have the only copy of its data. */
+  hasIntactFiles(): boolean;
   /** The cores that all servers of the member have used lately. */
   usedCores(): number;
   readonly onChange: () => void;
@@ -292,7 +294,7 @@ export class ServerProcess {
         `The server does not answer: ${reasonOf(error)}`,
         error instanceof ReplyError ? 'warning' : 'notice',
       );
-    if (this.timeouts < MAX_TIMEOUTS || this.state.kind !== 'running') return;
+    if (this.timeouts < MAX_TIMEOUTS || this.state.kind !== 'running' || !this.mayRestart) return;
     this.context.log.warning('The server is unresponsive. Killing it.');
     this.state.process.kill('SIGKILL');
   }
@@ -302,7 +304,8 @@ export class ServerProcess {
       (each): each is ReplyError => each instanceof ReplyError && SHUT_OUT.test(each.message),
     );
     this.shutOutAtMs = refusal === undefined ? Infinity : Math.min(this.shutOutAtMs, this.nowMs);
-    if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS) return;
+    if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS || !this.mayRestart)
+      return;
     this.context.log.warning(
       `Restarting the server, because a command has changed it so that it refuses its member: ${refusal.message}`,
     );
@@ -313,7 +316,7 @@ export class ServerProcess {
   private restartIfExhausted(): void {
     const { view, nowMs } = this;
     if (view?.info.get('memory_exhausted') !== '1' || view.shared.master !== null) return;
-    if (nowMs - this.memoryRestartAtMs < MEMORY_RESTART_GAP_MS) return;
+    if (nowMs - this.memoryRestartAtMs < MEMORY_RESTART_GAP_MS || !this.mayRestart) return;
     this.memoryRestartAtMs = nowMs;
     this.context.log.warning(
       'Restarting the server, because it refuses writes near its memory limit although its data need much less.',
@@ -362,6 +365,11 @@ export class ServerProcess {
     this.channel.close();
     this.commands?.close();
     this.applied.clear();
+  }
+
+  /** A restart loses no acknowledged write if the files have it, or if writes need replicas. */
+  private get mayRestart(): boolean {
+    return this.context.hasIntactFiles() || (this.context.folder.state.group?.size.acknowledgements ?? 0) > 0;
   }
 
   private get nowMs(): number {

@@ -21,6 +21,8 @@ import {
 } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
 
+const MIN_USAGE_STEP_BYTES = 64 * 1024;
+
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
   readonly shared: ServerView;
@@ -83,10 +85,12 @@ export function readServer(
     membersOf(info.get(name)?.split(',')),
   );
   const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
+  const masterNode = nodes.find(({ id }) => id === myself?.masterId);
+  const isInSync = isMember && isLinked && !hasFailed(masterNode);
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
-    isInSync: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
+    isInSync,
     wait: waitIn(info, scope),
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
@@ -95,7 +99,7 @@ export function readServer(
     term: term?.number ?? 0,
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
-    node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
+    node: myself === undefined ? null : nodeStateOf(myself, masterNode, isInSync, info),
     lostMaster,
     isMasterMachineSilent: info.has('durable_master_machine_silent') || undefined,
     runId: info.get('run_id'),
@@ -152,6 +156,42 @@ function waitIn(info: InfoFields, scope: ServerScope): ServerWait | undefined {
     return { name: isWitness ? nameAt(address, 'peers') : memberAt(address, scope), state, isWitness };
   });
   return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
+}
+
+function nodeStateOf(
+  myself: NodeView,
+  master: NodeView | undefined,
+  isInSync: boolean,
+  info: InfoFields,
+): ServerView['node'] {
+  const [id, slots] = [myself.id, slotCount(myself)];
+  if (myself.masterId === null) return { id, slots, ranges: rangesTextOf(myself) };
+  if (isInSync) return { id, slots };
+  const assignedRanges = master === undefined ? '' : rangesTextOf(master);
+  return {
+    id,
+    slots,
+    ranges: info.get('replicated_slots')?.replaceAll(' ', ',') ?? assignedRanges,
+    assignedRanges,
+  };
+}
+
+export function rangesTextOf(node: NodeView): string {
+  return rangesOf(node)
+    .map(({ first, last }) => `${first}-${last}`)
+    .join();
+}
+
+/** Rounded up by at most 1/64, so that the report rarely changes. Undefined unless the server leads. */
+export function usedBytesIn({ info, shared }: OwnServer): number | undefined {
+  const bytes = Number(info.get('needed_bytes'));
+  if (!shared.isLeading || !(bytes > 0)) return undefined;
+  const stepBytes = Math.max(MIN_USAGE_STEP_BYTES, 2 ** (Math.floor(Math.log2(bytes)) - 6));
+  return Math.ceil(bytes / stepBytes) * stepBytes;
+}
+
+export function keyCountIn({ info }: OwnServer): number | undefined {
+  return info.has('key_count') ? Number(info.get('key_count')) : undefined;
 }
 
 export function slotCount(node: NodeView): number {

@@ -16,6 +16,7 @@ import { serverId } from '../model/layout.js';
 import { PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
 import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { keepLogins } from './logins.js';
+import { SlotRecovery } from './slot-recovery.js';
 
 /** What differs between the node of a `--cluster` member and the server of one of a member's shards. */
 export interface NodePlacement {
@@ -31,6 +32,7 @@ export interface NodePlacement {
 export class ClusterController implements Controller {
   readonly witness = null;
   readonly server: ServerProcess;
+  readonly recovery: SlotRecovery;
   private readonly conditions: ConditionTimer<'out' | 'ghosts'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
@@ -41,6 +43,7 @@ export class ClusterController implements Controller {
   ) {
     this.readFolder();
     this.server = new ServerProcess(context);
+    this.recovery = new SlotRecovery(this.server, context.schedule);
     this.conditions = new ConditionTimer(context.schedule);
   }
 
@@ -99,15 +102,15 @@ export class ClusterController implements Controller {
       ...(isStuck && !mayStart
         ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
+      ...this.recovery.reconcile(local),
       ...placementNotes,
     ];
     const hasLogins = keepLogins(server, 'node', context);
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss({ own }: LocalView, callback: (refusal: string | null) => void): void {
-    if (!own.hasData) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
-    else this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], callback);
+  acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void {
+    this.recovery.promote(local, lostSlots, callback);
   }
 
   stop(callback: () => void): void {
@@ -176,7 +179,7 @@ export class ClusterController implements Controller {
       return;
     }
     if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(shard, nodes)) return;
-    const head = headOf(local, nodes, knowsAllOwners(view));
+    const head = headOf(local, nodes);
     const headId = head?.view?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     if (head === own && ownMaster !== null && this.isDue('detach')) {

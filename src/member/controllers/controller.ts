@@ -8,6 +8,7 @@ import type { Note } from '../model/note-kinds.js';
 import type { Report, ServerReport } from '../model/report.js';
 import type { ConfigurationFacts } from '../components/configuration.js';
 import type { PartContext, ServerProcess } from '../components/server-process.js';
+import type { SlotRecovery } from './slot-recovery.js';
 import type { Witness } from './witness.js';
 
 export interface ControllerContext extends PartContext {
@@ -36,6 +37,8 @@ export interface Controller {
   /** Null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
+  /** Null outside a cluster. */
+  readonly recovery: SlotRecovery | null;
   describe(): ControllerReport;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
@@ -45,8 +48,8 @@ export interface Controller {
   followLeader?(local: LocalView): void;
   /** Starts the parts that do not run, and corrects their settings. */
   reconcile(local: LocalView): Condition;
-  /** Makes this member's data the group's. The callback gets the reason against it, or null. */
-  acceptLoss(local: LocalView, callback: (refusal: string | null) => void): void;
+  /** Makes this member's data the group's. The callback gets the reason against it, or null. @param lostSlots those that the operator has given up */
+  acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void;
   /** Ends the server. A master hands over first. */
   stop(callback: () => void): void;
   /** Ends the rest, after the proxy has stopped. */

@@ -32,6 +32,7 @@ export class GroupController implements Controller {
   /** Null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
+  readonly recovery = null;
   /** The server of a witness that was a copy. */
   private readonly formerCopy: ServerProcess | null;
   private readonly onlyJob: Report['onlyJob'];
@@ -141,7 +142,11 @@ export class GroupController implements Controller {
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss({ groupView, others }: LocalView, callback: (refusal: string | null) => void): void {
+  acceptLoss(
+    { groupView, others }: LocalView,
+    _lostSlots: string,
+    callback: (refusal: string | null) => void,
+  ): void {
     const { server } = this;
     if (server === null) return callback('a witness has no data');
     if (!server.isRunning && others.some(({ hasData }) => hasData))

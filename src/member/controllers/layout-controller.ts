@@ -2,7 +2,7 @@
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { acceptorsOf, decideConsensus, isLayoutMajority } from '../decisions/layout-consensus.js';
-import { convergedLayout, isDrainedShard } from '../decisions/sharded-layout.js';
+import { convergedLayout, hasNoSlots } from '../decisions/layout-convergence.js';
 import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import {
@@ -63,12 +63,19 @@ export class LayoutController {
       this.finish('most machines do not answer, so the layout was not changed; try again');
     const isCoordinator =
       own.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
-    const drained = layout.shards.filter((shard) =>
-      this.conditions.hasHeld(shardName(shard), isDrainedShard(groupView, layout, shard), PROPAGATION_MS),
+    const drained = layout.shards.filter((shard, index) =>
+      this.conditions.hasHeld(
+        shardName(shard),
+        shard.isDraining === true && hasNoSlots(groupView, groupView.shards[index]),
+        PROPAGATION_MS,
+      ),
+    );
+    const silent = layout.machines.filter((name) =>
+      this.conditions.hasHeld(name, groupView.reportOf(name) === undefined, PROPAGATION_MS),
     );
     const wanted = hasMajority
       ? (this.requested(groupView, layout) ??
-        (isCoordinator ? convergedLayout(groupView, layout, drained) : layout))
+        (isCoordinator ? convergedLayout(groupView, layout, { drained, silent }) : layout))
       : layout;
     const ballot = JSON.stringify(own.layoutVote?.promised ?? null);
     if (ballot !== this.ballot) this.conditions.hasHeld('stalled', false, 0);

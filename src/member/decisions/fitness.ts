@@ -47,9 +47,10 @@ export function decideHandOver(
     // The replicas act on bad links themselves, and a master's clock is corrected.
     if (weakness === 'link' || weakness === 'clock') continue;
     // A former master has lost this weakness together with the role. So the load causes it, and it would follow the role again.
-    const followsRole = replicas.some(
-      (each) => each.yieldedFor === weakness && !weaknessesOf(each, all).includes(weakness),
-    );
+    // Replicas write as much as their master, so that holds only for the CPU.
+    const followsRole =
+      weakness === 'cpu' &&
+      replicas.some((each) => each.yieldedFor === weakness && !weaknessesOf(each, all).includes(weakness));
     if (followsRole || accepted.includes(weakness)) continue;
     const best = replicas
       .filter((each) => each.yieldedFor === undefined && isClearlyBetter(each, master, weakness, all))

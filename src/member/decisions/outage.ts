@@ -4,12 +4,14 @@
  * A member adds only two facts: whether the member of a silent voter runs, and which copy is the longest. It names `accept-loss`
  * only for voters that are gone, and never because time has passed.
  */
+import type { SlotSet } from '../../cluster/view/slots.js';
 import type { WaitReason } from '../../failover/durable/wait.js';
 import { OUTDATED_ADVICE, outdatedTitle } from '../../operations/monitoring/model/only-copy.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Loss, Note } from '../model/note-kinds.js';
 import type { AwaitedMember, ServerReport, ServerWait } from '../model/report.js';
 import type { LocalView } from './local-view.js';
+import { describeLostSlots, fateOf, planRecovery, unclaimedSlots } from './recovery.js';
 import { bestCopy } from './shard-view.js';
 
 export function outageNotes(local: LocalView): Note[] {
@@ -28,8 +30,10 @@ export function outageNotes(local: LocalView): Note[] {
   // A member that is starting, or has corrupt files, may have later writes.
   const areCopiesKnown =
     holders.every(({ view }) => view !== null) && servers.every(({ trouble }) => trouble === undefined);
-  const loss = areCopiesKnown ? lossIn(wait, local, bestCopy(holders)?.name ?? null) : null;
-  if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), dataMembers)];
+  const best = bestCopy(holders);
+  const loss = areCopiesKnown ? lossIn(wait, local, best?.name ?? null) : null;
+  if (loss !== null)
+    return [noteOfLoss(loss, reasonOfLoss(wait, loss, lostSlotsOf(local, best)), dataMembers)];
   return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
 }
 
@@ -103,8 +107,19 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
   };
 }
 
-function reasonOfLoss(wait: ServerWait, { best }: Loss): string {
+/** While a shard is silent, the slots that no running server has may be its. */
+function lostSlotsOf({ groupView, shard }: LocalView, best: ServerReport | null): SlotSet | null {
+  const plan = best?.view?.node ? planRecovery(groupView, shard, best) : null;
+  if (plan === null || typeof plan === 'string') return null;
+  const isAnySilent = groupView.shards.some((each) => fateOf(groupView, each) === 'unknown');
+  const slots = (isAnySilent ? null : unclaimedSlots(groupView)) ?? plan.lost;
+  return slots.size === 0 ? null : slots;
+}
+
+function reasonOfLoss(wait: ServerWait, { best }: Loss, lostSlots: SlotSet | null): string {
   if (best === null) return 'The group waits for a member with its data.';
+  if (lostSlots !== null)
+    return `The group waits, because ${best} may lack the last writes, and continuing would also lose ${describeLostSlots(lostSlots)}.`;
   return wait.reason === 'votes'
     ? `The group waits, because ${best} may lack the last writes.`
     : sentenceOf(wait, best, []);

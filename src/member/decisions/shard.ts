@@ -6,6 +6,7 @@ import { isFaulty } from './fitness.js';
 import type { GroupView } from './group-view.js';
 import { zonesIn } from './layout.js';
 import type { LocalView } from './local-view.js';
+import { areAllSlotsServed } from './recovery.js';
 import type { ShardView } from './shard-view.js';
 
 /**
@@ -14,12 +15,10 @@ import type { ShardView } from './shard-view.js';
  * Reports can be older than an election. So a node that has slots or follows the owner of its shard's slots is left to the cluster,
  * and any other one joins an owner only if this member's view and that owner's report agree.
  * @param nodes this member's view of the cluster
- * @param knowsAllOwners false at a new node while a master with slots is dead
  */
 export function headOf(
   { groupView, own, shard }: LocalView,
   nodes: readonly NodeView[],
-  knowsAllOwners: boolean,
 ): ServerReport | null {
   const servers = shard.serversOf(shard.members);
   const nodeOf = ({ view }: ServerReport): NodeView | undefined =>
@@ -44,8 +43,8 @@ export function headOf(
     );
   if (servers.length < shard.members.length || servers.some((server) => nodeOf(server) === undefined))
     return null;
-  // The slots without a known owner may be those of this shard. Empty members must not begin it anew beside the one with its data.
-  if (!knowsAllOwners && servers.some(({ name, hasData }) => hasData && !shard.isInSync(name))) return null;
+  // The slots without a master may be those of this shard. Then only an operator begins it anew (recovery.ts).
+  if (!areAllSlotsServed(groupView)) return null;
   const followed = servers.find((server) => servers.some((other) => masterOf(other) === nodeOf(server)));
   return followed ?? servers.find((server) => nodeOf(server)?.masterId === null) ?? servers[0];
 }

@@ -1,4 +1,5 @@
 /** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and replaces a weak master. */
+import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import {
@@ -17,6 +18,7 @@ import { memberOfServer, serverAddress, type MemberName } from '../model/member-
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
+import { memoryNote, shortageOn } from '../decisions/capacity.js';
 import type { Leader } from '../decisions/shard-view.js';
 import type { Peers } from '../peers/peers.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
@@ -50,6 +52,8 @@ export class FitnessController {
     priority: 0,
     isInPreferredZone: false,
   };
+  /** Why this replica would evict keys as the master. */
+  private shortage: string | null = null;
   private hasToldHandicap = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
@@ -110,8 +114,14 @@ export class FitnessController {
     this.meter.start();
     this.server = server;
     this.peerNames = server === null ? [] : local.peers;
+    const shortage = server === null ? null : shortageOn(local.groupView, local.shard, local.own.name);
+    // Without a master nothing shows the size of the data, and the election needs the last verdict.
+    if (local.shard.master !== null) this.shortage = shortage;
     this.settings = {
-      priority: this.numberInView('never_fails_over') === 1 ? 0 : this.numberInView('durable_priority'),
+      priority:
+        this.numberInView('never_fails_over') === 1 || this.shortage !== null
+          ? 0
+          : this.numberInView('durable_priority'),
       isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
     };
     const { links, shard } = local;
@@ -123,7 +133,7 @@ export class FitnessController {
     const others = shard
       .serversOf(this.peerNames)
       .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
-    this.tellHandicap(handicapOf(own));
+    this.tellHandicap(this.shortage === null ? handicapOf(own) : GREATEST_HANDICAP);
     if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
 
     const weaknesses = weaknessesOf(own, others);
@@ -146,7 +156,7 @@ export class FitnessController {
       .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), WEAKNESS_NOTE_DELAY_MS))
       .filter((each) => isWorthNote(each, own, others, isMaster))
       .map((each) => weaknessNote(own, each))
-      .concat(linkNotes);
+      .concat(linkNotes, this.shortage === null ? [] : [memoryNote(own.name, this.shortage)]);
   }
 
   private numberInView(name: string): number {

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
 import { MAX_SHARDS, memberName, type MemberName } from './member-list.js';
+import { machineMemoryShape, type MachineMemory } from './memory-budget.js';
 
 export interface Shard {
   /** The first one is the preferred master. */
@@ -30,11 +31,11 @@ export interface NamedShard extends Shard, ShardId {
   readonly leaving?: MemberName;
   /** The shard is removed as soon as it has no slots. */
   readonly isDraining?: boolean;
-  /** Each of its servers may use `maxmemory` divided by this. */
+  /** The limit of each of its servers is its machine's budget divided by this (decisions/capacity.ts). */
   readonly memoryDivisor: number;
 }
 
-/** The layout of `--shards`. A majority of the machines has agreed to each version. */
+/** The layout of `--shards`, and the only statement of what the group is to become. A majority of the machines has agreed to each version. */
 export interface ShardedLayout extends Layout {
   /** In the order of their numbers. */
   readonly shards: readonly NamedShard[];
@@ -42,6 +43,12 @@ export interface ShardedLayout extends Layout {
   readonly machines: readonly MemberName[];
   /** From `change-layout` to `finish-layout`. Meanwhile no memory limit shrinks, and no master moves for an even spread. */
   readonly isChanging: boolean;
+  /** That of each machine, at its last report. Absent in 0.5.0, as the following fields are. */
+  readonly memory?: readonly (MachineMemory & { readonly name: MemberName })[];
+  /** The members that an operator has taken out of {@link machines}. No automatic step puts a shard there while three others remain. */
+  readonly drained?: readonly MemberName[];
+  /** A default budget sets memory aside for the servers of this layout, and not for those of a member's flags. That may lower it, so only `finish-layout` sets this. */
+  readonly budgetsFollowLayout?: boolean;
 }
 
 /** The subject of the admin command `change-layout`, as JSON. */
@@ -102,6 +109,16 @@ export function isPlaced({ members, target, leaving }: NamedShard): boolean {
   return leaving === undefined && members.join() === target.join();
 }
 
+export function shardCountOf({ shards }: ShardedLayout): number {
+  return shards.filter(({ isDraining }) => isDraining !== true).length;
+}
+
+/** The layout itself if nothing changes. */
+export function nextVersion(layout: ShardedLayout, change: Partial<ShardedLayout>): ShardedLayout {
+  const next = { ...layout, ...change };
+  return JSON.stringify(next) === JSON.stringify(layout) ? layout : { ...next, version: layout.version + 1 };
+}
+
 /** The most servers on one machine. All shards get the same limit, because they get the same number of slots. */
 export function memoryDivisorOf(placement: readonly (readonly MemberName[])[]): number {
   const counts = new Map<MemberName, number>();
@@ -112,6 +129,7 @@ export function memoryDivisorOf(placement: readonly (readonly MemberName[])[]): 
 const names = v.array(memberName);
 const shardNumber = v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARDS));
 export const shardIdFields = { number: shardNumber, since: count };
+export const shardIdShape: Shape<ShardId> = v.object(shardIdFields);
 
 const shardedLayoutShape: Shape<ShardedLayout> = v.object({
   version: count,
@@ -131,6 +149,9 @@ const shardedLayoutShape: Shape<ShardedLayout> = v.object({
   ),
   machines: names,
   isChanging: v.boolean(),
+  memory: v.optional(v.array(v.object({ name: memberName, ...machineMemoryShape.entries }))),
+  drained: v.optional(names),
+  budgetsFollowLayout: v.optional(v.boolean()),
 });
 
 export const layoutShape: Shape<Layout> = v.union([

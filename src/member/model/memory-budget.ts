@@ -1,4 +1,6 @@
 /** Divides a member's memory among the data and the buffers of its servers. Explicit settings override the results. Pure. */
+import * as v from 'valibot';
+import { count, type Shaped } from '../../base/platform/json-shapes.js';
 
 const MIB = 1024 * 1024;
 /** The memory of an idle member with one server. */
@@ -26,9 +28,37 @@ export interface MemoryBudget {
   readonly bufferBytes: Readonly<Record<keyof typeof BUFFERS, number>>;
 }
 
+export const machineMemoryShape = v.object({
+  /** The member's part of its machine or container, without that of a backup. */
+  totalBytes: v.optional(count),
+  /** Its `maxmemory`, which its servers share; 0 for none. */
+  budgetBytes: count,
+  /** `default`: derived from the total. `member`: a flag or a file of this member. `group`: CONFIG SET. A later release may have more. */
+  source: v.string(),
+});
+export type MachineMemory = Shaped<typeof machineMemoryShape>;
+
+export function idleBytesOf(serverCount: number): number {
+  return IDLE_BYTES + IDLE_SERVER_BYTES * (serverCount - 1);
+}
+
+/** @param serverCount the most servers that the layout has on one machine; undefined if the default follows the member's flags */
+export function machineBudgetBytes(
+  { totalBytes, budgetBytes, source }: MachineMemory,
+  serverCount?: number,
+): number {
+  const isDerived = source === 'default' && totalBytes !== undefined && serverCount !== undefined;
+  return isDerived ? memoryBudget(totalBytes, serverCount).dataBytes : budgetBytes;
+}
+
+/** A server's share of its machine's budget; Infinity without one. */
+export function serverLimitBytes(memory: MachineMemory, divisor: number, followsLayout: boolean): number {
+  return Math.ceil(machineBudgetBytes(memory, followsLayout ? divisor : undefined) / divisor) || Infinity;
+}
+
 /** @param memberBytes the member's part of its machine or container, without that of a backup */
 export function memoryBudget(memberBytes: number, serverCount: number): MemoryBudget {
-  const freeBytes = memberBytes - IDLE_BYTES - IDLE_SERVER_BYTES * (serverCount - 1);
+  const freeBytes = memberBytes - idleBytesOf(serverCount);
   const bytesOf = (name: keyof typeof BUFFERS): number => {
     const { share, minMib, maxMib } = BUFFERS[name];
     return MIB * Math.max(minMib, Math.min(maxMib, Math.floor((share * freeBytes) / serverCount / MIB)));

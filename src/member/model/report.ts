@@ -19,7 +19,9 @@ import {
   type ShardId,
 } from './layout.js';
 import { memberName } from './member-list.js';
+import { machineMemoryShape } from './memory-budget.js';
 import { noteShape, type Note } from './note-kinds.js';
+import { slotRangesShape } from './slot-ranges.js';
 
 export type { Layout, Shard } from './layout.js';
 
@@ -74,7 +76,17 @@ export const serverViewShape = v.object({
   termOwner: v.optional(hex),
   offset: count,
   /** Only in a cluster. */
-  node: v.nullable(v.object({ id: hex, slots: count })),
+  node: v.nullable(
+    v.object({
+      id: hex,
+      /** The number that it owns. */
+      slots: count,
+      /** The slots that its data have. Absent for a replica that is in sync, and in 0.5.0. */
+      ranges: v.optional(slotRangesShape),
+      /** For such a replica: those that the cluster bus gives its master. */
+      assignedRanges: v.optional(slotRangesShape),
+    }),
+  ),
   /** Its master refuses connections, or has been silent for the timeout. */
   lostMaster: v.optional(v.picklist(['refused', 'silent'])),
   // The rest is only shown to Sentinel clients. Absent in 0.3.0.
@@ -235,6 +247,10 @@ export const serverReportShape = v.object({
   ...conditionFields,
   ...appliedLedgerFields,
   isFsyncOverdue: flag,
+  /** From a master: the memory that its data need, rounded up. Absent in 0.5.0. */
+  usedBytes: v.optional(count),
+  /** From a server that waits for its group: what `accept-loss` would continue with. Absent in 0.5.0. */
+  dataset: v.optional(v.object({ keyCount: count, lastWriteMs: v.optional(count) })),
   /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a machine is not watched. */
   silenceLimitMs: v.optional(count),
   /** The last command that has stalled the server, for some minutes. */
@@ -269,6 +285,8 @@ export const reportShape = v.object({
   /** The text of `--machine`. */
   machine: v.optional(v.string()),
   shardLabel: v.string(),
+  /** Absent in 0.5.0. */
+  memory: v.optional(machineMemoryShape),
   group: v.nullable(groupShape),
   /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
   roster: v.nullable(hex),

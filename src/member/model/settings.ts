@@ -62,11 +62,14 @@ export interface MemberSettings extends AccessSettings {
   readonly busyTimeoutMs?: number;
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
-  readonly maxMemoryBytes: number;
+  /** The member's part of its machine or container. */
+  readonly totalMemoryBytes?: number;
+  /** The `maxmemory` of the machine, unless `--config` or the group has another one. */
+  memoryBudgetBytes: number;
   /** Absent: the defaults of a server outside a member. */
-  readonly bufferBytes?: MemoryBudget['bufferBytes'];
+  bufferBytes?: MemoryBudget['bufferBytes'];
   /** By `--maxmemory`, and not derived from the machine. */
-  readonly isMaxMemoryGiven?: boolean;
+  readonly isBudgetGiven?: boolean;
   /** Absolute paths, for the server. */
   readonly tlsFiles: {
     readonly certificate: string;
@@ -87,6 +90,8 @@ export interface OperatorConfig {
   readonly snapshotFile: string;
   readonly oldLogFile: string;
   readonly manifestFile: string;
+  /** Its `maxmemory`. */
+  readonly memoryBudgetBytes?: number;
   readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
   readonly hasOutputLimits?: boolean;

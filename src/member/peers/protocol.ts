@@ -29,6 +29,7 @@ import { memberName, type MemberName } from '../model/member-list.js';
 import { serverIn, type Report } from '../model/report.js';
 import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
+import { slotRangesShape } from '../model/slot-ranges.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
 import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
 
@@ -51,8 +52,11 @@ const ORDERS = [
   'prove-lead',
   'change-layout',
   'finish-layout',
+  'empty-shard',
+  'adopt-slots',
 ] as const;
 export type Order = (typeof ORDERS)[number];
+export type OrderRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
 
 /** The users of a member's `--config`, without their permissions (access/file-users.ts). */
 export interface FileLogins {
@@ -72,8 +76,10 @@ export interface PeerRequest {
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
   readonly hasReport?: boolean;
-  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, or the server that `prove-lead` or `accept-loss` is for. */
+  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, the `ShardId` of `empty-shard`, or the `serverName` that another order is for. */
   readonly subject?: string;
+  /** For `accept-loss` and `adopt-slots`: the slots whose keys the operator has given up. */
+  readonly lostSlots?: string;
   /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
@@ -136,6 +142,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   order: v.nullable(v.picklist(ORDERS)),
   hasReport: v.optional(v.boolean()),
   subject: v.optional(v.string()),
+  lostSlots: v.optional(slotRangesShape),
   keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
   ledger: v.optional(hex),
   position: v.optional(positionShape),

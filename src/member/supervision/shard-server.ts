@@ -4,11 +4,13 @@ import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { ClusterController, type NodePlacement } from '../controllers/cluster-controller.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { switchoverReason, type SwitchoverReason } from '../decisions/master-spread.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { isSameShard, shardName, type NamedShard, type ShardId } from '../model/layout.js';
+import { isSameShard, shardedLayoutOf, shardName, type NamedShard, type ShardId } from '../model/layout.js';
+import { machineBudgetBytes, memoryBudget } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import { noteOf, type ServerReport, type Trouble } from '../model/report.js';
 import { Repair } from '../repair/repair.js';
@@ -28,6 +30,7 @@ export class ShardServer implements NodePlacement {
 
   private readonly conditions: ConditionTimer<SwitchoverReason | 'down'>;
   private askedToCopyAtMs = -Infinity;
+  private setsBudget = false;
   private failure: Trouble | undefined;
 
   /** @param member the context of the whole member */
@@ -112,18 +115,21 @@ export class ShardServer implements NodePlacement {
   }
 
   /** @throws the system's error */
-  supervise(local: LocalView, { memoryDivisor }: NamedShard): void {
+  supervise(local: LocalView, { memoryDivisor, isDraining }: NamedShard): void {
     const { supervisor } = this;
     const { context } = supervisor;
     const { settings } = context;
     settings.list = local.groupView.list;
+    const memoryCommand = this.followBudget(local.groupView, memoryDivisor);
     if (supervisor.controller === null) {
       context.machine.platform.disk.makeDirectorySync(join(settings.directory, MEMBER_DIRECTORY));
       supervisor.controller = new ClusterController(context, this);
       // The view does not have the controller's report yet.
       return context.onChange();
     }
-    supervisor.server?.ensure('memory', ['CONFIG', 'SET', 'memory-limit-divisor', String(memoryDivisor)]);
+    supervisor.server?.ensure('memory', memoryCommand);
+    // The removal of its files needs the present number of keys.
+    if (isDraining === true) supervisor.server?.renewView();
     const permission = (work: HeavyWork): string => (this.turns.includes(work) ? 'allow' : 'defer');
     supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', permission('rewrite')]);
     supervisor.server?.ensure('snapshots', [MEMBER_COMMAND, 'SNAPSHOTS', permission('snapshot')]);
@@ -148,6 +154,22 @@ export class ShardServer implements NodePlacement {
           ? note
           : { shard, ...note, text: `${shard}: ${note.text}` },
     );
+  }
+
+  /** Sets the budget of the next start, and returns the command for a running server. */
+  private followBudget({ own: { memory }, group }: GroupView, divisor: number): string[] {
+    const command = ['CONFIG', 'SET', 'memory-limit-divisor', String(divisor)];
+    if (memory?.totalBytes === undefined || shardedLayoutOf(group)?.budgetsFollowLayout !== true)
+      return command;
+    const { settings } = this.supervisor.context;
+    const { dataBytes, bufferBytes } = memoryBudget(memory.totalBytes, divisor);
+    settings.bufferBytes = bufferBytes;
+    if (settings.isBudgetGiven === true) return command;
+    // This command could overtake a CONFIG SET of the group, so it is sent only if the default changes while the server runs.
+    const hasChanged = memory.source === 'default' && dataBytes !== settings.memoryBudgetBytes;
+    this.setsBudget = this.supervisor.server?.isRunning === true && (this.setsBudget || hasChanged);
+    settings.memoryBudgetBytes = dataBytes;
+    return this.setsBudget ? [...command, 'maxmemory', String(machineBudgetBytes(memory, divisor))] : command;
   }
 
   private get trouble(): Trouble | undefined {

@@ -2,14 +2,18 @@
 import { isSystemError } from '../../base/platform/system-errors.js';
 import { invariant } from '../../failover/durable/invariant.js';
 import { clusterSeeds } from '../components/proxy.js';
+import { keyCountIn } from '../components/views.js';
 import { LayoutController } from '../controllers/layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { LocalView } from '../decisions/local-view.js';
-import { layoutNotes, shardCountOf } from '../decisions/sharded-layout.js';
-import { moveTree, timestampOf } from '../directory/server-files.js';
+import { layoutNotes, replacementNote } from '../decisions/layout-notes.js';
+import { mayDeleteFiles } from '../decisions/removal.js';
+import { ShardDirectories } from '../directory/shard-directories.js';
+import { ConditionTimer } from '../model/condition-timer.js';
 import {
   hostsOf,
   isSameShard,
+  shardCountOf,
   shardedLayoutOf,
   shardName,
   type NamedShard,
@@ -19,7 +23,7 @@ import {
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Group } from '../model/report.js';
-import { HEAVY_WORK_TURN_MS } from '../times.js';
+import { HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../times.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
 import { HEAVY_WORK, ShardServer } from './shard-server.js';
 import type { Supervisor } from './supervisor.js';
@@ -36,6 +40,13 @@ export class ShardServers extends Servers {
     work,
     turn: new Turn<ShardServer>(HEAVY_WORK_TURN_MS),
   }));
+  private readonly directories = new ShardDirectories(
+    this.context.machine.platform,
+    this.context.folder,
+    this.context.settings.directory,
+    this.context.log,
+  );
+  private readonly conditions = new ConditionTimer<'healthy'>(this.context.schedule);
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -76,7 +87,11 @@ export class ShardServers extends Servers {
     repair.check.reconcile(false);
     this.layouts.reconcile(groupView, layout);
     this.openServers();
-    const problems = this.noteFailure(() => this.followLayout(layout));
+    const isSettled = this.conditions.hasHeld('healthy', groupView.health === 'healthy', SETTLED_GROUP_MS);
+    const problems = this.notesOf(() => {
+      this.followLayout(groupView, layout);
+      return this.directories.reconcile(isSettled);
+    });
 
     const { placed, turns } = this;
     const servers = placed.map(({ server }) => server);
@@ -89,11 +104,23 @@ export class ShardServers extends Servers {
       const local = LocalView.of(groupView, shard);
       if (local === undefined) return [];
       server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
-      return [...this.noteFailure(() => server.supervise(local, shard)), ...server.memberNotes];
+      return [
+        ...this.notesOf(() => {
+          server.supervise(local, shard);
+          return [];
+        }),
+        ...server.memberNotes,
+      ];
     });
+    const replacement = this.isReady ? null : replacementNote(groupView, layout);
     return {
-      isReady: this.judgeReadiness(groupView, servers),
-      notes: [...problems, ...notes, ...layoutNotes(groupView, layout)],
+      isReady: replacement === null && this.judgeReadiness(groupView, servers),
+      notes: [
+        ...problems,
+        ...notes,
+        ...(replacement === null ? [] : [replacement]),
+        ...layoutNotes(groupView, layout),
+      ],
     };
   }
 
@@ -136,7 +163,7 @@ export class ShardServers extends Servers {
   }
 
   /** The state names a shard from before its directory is created until that is gone. @throws the system's error */
-  private followLayout(layout: ShardedLayout): void {
+  private followLayout(groupView: GroupView, layout: ShardedLayout): void {
     const { folder, settings } = this.context;
     const { shards = [], formerName } = folder.state;
     const isHostedBy = (name: MemberName | undefined, id: ShardId): boolean =>
@@ -145,7 +172,7 @@ export class ShardServers extends Servers {
       // A renamed member keeps its data until the layout has replaced its former name.
       const isAwaited = server.supervisor.controller === null && isHostedBy(formerName, server.shard);
       if (!isHostedBy(settings.self, server.shard) && !isAwaited && !this.removals.has(server))
-        this.remove(server);
+        this.remove(groupView, server);
     }
     const ended = [...this.removals].filter(([, state]) => state !== 'stopping');
     const added = layout.shards.filter(
@@ -153,9 +180,9 @@ export class ShardServers extends Servers {
     );
     if (folder.pending !== null || ended.length + added.length === 0) return;
     for (const [{ shard }, state] of ended)
-      if (state === 'kept') this.setAside(shard, 'still had slots');
-      else this.context.machine.platform.disk.removeTreeSync(folder.directoryOf(shard));
-    for (const shard of added) this.setAside(shard, 'is not from this group');
+      if (state === 'kept') this.directories.setAside(shard, 'may have writes that the group lacks');
+      else this.directories.delete(shard);
+    for (const shard of added) this.directories.setAside(shard, 'is not from this group');
     const kept = shards.filter((each) => !ended.some(([{ shard }]) => isSameShard(shard, each)));
     folder.save(
       { shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] },
@@ -168,42 +195,31 @@ export class ShardServers extends Servers {
     );
   }
 
-  private remove(server: ShardServer): void {
+  private remove(groupView: GroupView, server: ShardServer): void {
     const { supervisor, shard } = server;
     const { machine, serverFiles, log, onChange } = supervisor.context;
-    const hasSlots = (supervisor.server?.view?.shared.node?.slots ?? 0) > 0;
+    const view = supervisor.server?.view;
+    const mayDelete = mayDeleteFiles(groupView, server.describe(true), view ? keyCountIn(view) : undefined);
     // Deleting a large file synchronously would delay the machine's heartbeat. The removal of the directory reports a failure.
-    const paths = hasSlots ? [] : serverFiles.logPaths();
+    const paths = mayDelete ? serverFiles.logPaths() : [];
     const deleteNext = (): void => {
       const path = paths.pop();
       if (path !== undefined) return machine.platform.disk.unlink(path, deleteNext);
-      this.removals.set(server, hasSlots ? 'kept' : 'deleted');
+      this.removals.set(server, mayDelete ? 'deleted' : 'kept');
       onChange();
     };
     log.notice(
-      `Removing the server and the files of ${shardName(shard)}, because the layout no longer places it here.`,
+      `Removing the server${mayDelete ? ' and the files' : ''} of ${shardName(shard)}, because the layout no longer places it here.`,
     );
     this.removals.set(server, 'stopping');
     supervisor.close();
     supervisor.stop(deleteNext);
   }
 
-  /** @throws the system's error */
-  private setAside(shard: ShardId, reason: string): void {
-    const { folder, machine, log } = this.context;
-    const directory = folder.directoryOf(shard);
-    const files = folder.filesOf(shard);
-    if (!files.hasLog && !files.hasNodesFile && !files.hasGroupRecord) return;
-    const target = `${directory}.former-${timestampOf(machine.platform.clock.nowMs())}`;
-    moveTree(machine.platform.disk, directory, target);
-    log.warning(`${directory} ${reason}, so it was moved to ${target}.`);
-  }
-
   /** A directory that cannot be used stops only its own shard. The next reconciliation tries again. */
-  private noteFailure(work: () => void): Note[] {
+  private notesOf(work: () => Note[]): Note[] {
     try {
-      work();
-      return [];
+      return work();
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return [

@@ -4,7 +4,7 @@ import type { Passwords } from '../access/passwords.js';
 import type { ServerAccess } from '../access/server-access.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { ServerWatch } from '../components/server-watch.js';
-import { queueOverloadIn } from '../components/views.js';
+import { keyCountIn, queueOverloadIn, usedBytesIn, type OwnServer } from '../components/views.js';
 import type {
   Condition,
   Controller,
@@ -25,7 +25,7 @@ import { Readiness } from './readiness.js';
 /** What a member shares with its supervisors. For a shard, the settings, the files and the log are those of its server. */
 export interface SupervisorContext extends Omit<
   ControllerContext,
-  'serverWatch' | 'mayStart' | 'configurationFacts'
+  'serverWatch' | 'mayStart' | 'hasIntactFiles' | 'configurationFacts'
 > {
   readonly peers: PeerMachines;
   readonly administrator: Administrator;
@@ -63,6 +63,7 @@ export class Supervisor {
         users,
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
       }),
+      hasIntactFiles: () => !repair.hasFailingDisk,
       mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),
     };
     this.administrator = shared.administrator;
@@ -83,6 +84,11 @@ export class Supervisor {
     return this.controller?.server ?? null;
   }
 
+  get usedBytes(): number | undefined {
+    const view = this.server?.view;
+    return view ? usedBytesIn(view) : undefined;
+  }
+
   /** @param isRunning the member has neither retired nor begun to stop */
   describe(isRunning: boolean): { server: ServerReport } & Pick<Report, 'sentinel' | 'onlyJob'> {
     const { repair, serverWatch } = this;
@@ -99,6 +105,8 @@ export class Supervisor {
       shard: settings.shard,
       view: parts.view,
       hasData: parts.hasData && !repair.isDamaged,
+      usedBytes: this.usedBytes,
+      dataset: view && this.describeDataset(view),
       typedNotes: this.condition?.notes,
       isReady: this.readiness.isReady,
       trouble: repair.trouble ?? undefined,
@@ -178,5 +186,10 @@ export class Supervisor {
     this.fitness.close();
     this.masterWatch?.close();
     this.administrator.removeServer(this.access);
+  }
+
+  private describeDataset(view: OwnServer): ServerReport['dataset'] {
+    const keyCount = keyCountIn(view);
+    return view.shared.wait === undefined || keyCount === undefined ? undefined : { keyCount };
   }
 }

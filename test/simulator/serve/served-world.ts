@@ -58,7 +58,10 @@ export interface ServedOptions {
   readonly isDiscoveryOpen?: boolean;
   readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
   readonly refusesWhenCutOff?: boolean;
+  /** `--maxmemory` */
   readonly maxMemoryBytes?: number;
+  /** The machine's memory, from which a member with `--shards` derives its budget. */
+  readonly totalMemoryBytes?: number;
   readonly bufferBytes?: MemberSettings['bufferBytes'];
   readonly zone?: string;
   readonly shardLabel?: string;
@@ -356,9 +359,10 @@ export class ServedWorld {
       watchesMachines: options.watchesMachines,
       busyTimeoutMs:
         options.busyTimeoutMs ?? (options.watchesMachines === true ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
-      maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
+      totalMemoryBytes: options.totalMemoryBytes,
+      memoryBudgetBytes: options.maxMemoryBytes ?? 2 ** 30,
       bufferBytes: options.bufferBytes,
-      isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
+      isBudgetGiven: options.maxMemoryBytes !== undefined,
       tlsFiles: null,
       config: {
         path: CONFIG_PATH,

@@ -11,17 +11,10 @@ import {
   untilConverged,
   whileWriting,
 } from '../../support/sharded-group.js';
+import { directoriesAt } from '../../support/sharded-operator.js';
 
 const { members } = TWO_SHARDS;
 const WITH_FILE = { ...TWO_SHARDS, hasMembersFile: true };
-
-function directoriesAt(world: ServedWorld, host: string): string[] {
-  return world.virtualWorld
-    .host(host)
-    .disk.list('/data')
-    .filter((name) => name.startsWith('shard-'))
-    .sort();
-}
 
 function useList(world: ServedWorld, hosts: readonly string[]): void {
   for (const host of hosts) {

@@ -10,9 +10,9 @@ const shard = { members: ['a', 'b', 'c'] };
  * The member that `a` is to follow. No report has slots, and no server is in sync.
  * @param views what differs from a master without slots, as the node of `a` sees it
  */
-function headAtA(holders: string, views: Record<string, object>, knowsAllOwners: boolean): string | null {
+function headAtA(holders: string, views: Record<string, object>, areAllSlotsServed: boolean): string | null {
   const cluster = {
-    group: { id: '1', layout: { shards: [shard] } },
+    group: { id: '1', layout: { shards: [shard, { members: ['d'] }] } },
     list: { names: shard.members, witnesses: [], isCluster: true },
   };
   const reports = shard.members.map((name) =>
@@ -22,12 +22,14 @@ function headAtA(holders: string, views: Record<string, object>, knowsAllOwners:
       { ...cluster, server: { hasData: holders.includes(name) } },
     ),
   );
+  if (areAllSlotsServed)
+    reports.push(reportOf('d', { isLeading: true, node: { id: 'd', slots: 16_384 } }, cluster));
   const nodes = shard.members.map((id) => ({ id, masterId: null, slots: [], ...views[id] }));
-  return headOf(localViewOf(...reports), nodes as unknown as NodeView[], knowsAllOwners)?.name ?? null;
+  return headOf(localViewOf(...reports), nodes as unknown as NodeView[])?.name ?? null;
 }
 
-test('empty members begin a shard, but not beside the member with its data while slots have no known owner', () => {
-  expect([headAtA('', {}, false), headAtA('c', {}, false)]).toEqual(['a', null]);
+test('empty members begin a shard only while other masters have all slots', () => {
+  expect([headAtA('', {}, true), headAtA('', {}, false), headAtA('c', {}, false)]).toEqual(['a', null, null]);
 });
 
 test('a former master keeps its node before the report of its successor has the slots', () => {

@@ -22,6 +22,7 @@ import { copyByScan } from '../../../operations/migration/scan-copy.js';
 import { TargetState } from '../../../operations/migration/target/state.js';
 import { verify, type KeyName, type Verification } from '../../../operations/migration/verify.js';
 import { PasswordFileError } from '../../vedette-cli/password-file.js';
+import { isConfirmed } from '../confirmation.js';
 import { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
 import type { MigrateFlags, Step } from './migrate-command.js';
@@ -218,11 +219,6 @@ function confirmation(terminal: Terminal, screen: Screen, { yes }: MigrateFlags)
     if (yes === true) return;
     if (!terminal.isInputTerminal || screen.isJson) refuse(`${consequence} To confirm that, add --yes.`);
     screen.error(consequence);
-    const lines = terminal.openLines({ history: [], complete: () => [], isRemembered: () => false });
-    const answer = await new Promise<string | null>((resolve) =>
-      lines.next('Type yes to continue: ', resolve),
-    );
-    lines.close();
-    if (answer?.trim() !== 'yes') refuse('Nothing has changed.');
+    if (!(await isConfirmed(terminal))) refuse('Nothing has changed.');
   };
 }

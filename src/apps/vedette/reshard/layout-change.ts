@@ -2,21 +2,23 @@
  * Changes the layout of a group with `--shards`. The members start, move and remove servers, and this command moves the slots.
  * Each step is idempotent, so a second run continues an interrupted one.
  */
-import { fieldsOf } from '../../../client/reply.js';
+import { blockedMoveOf, crowdedMachine } from '../../../member/decisions/capacity.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
 import { zonesIn } from '../../../member/decisions/layout.js';
-import { requestedLayout, shardCountOf } from '../../../member/decisions/sharded-layout.js';
+import { finishedLayout, requestedLayout } from '../../../member/decisions/layout-requests.js';
 import { ServeError } from '../../../member/model/errors.js';
 import {
   hostsOf,
   isPlaced,
   isSameShard,
-  memoryDivisorOf,
+  shardCountOf,
   shardName,
   type NamedShard,
   type ShardedLayout,
 } from '../../../member/model/layout.js';
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
 import { newestLayoutIn, type Report } from '../../../member/model/report.js';
+import { REPORT_EXPIRY_MS } from '../../../member/times.js';
 import { counted, enumerated } from '../../../operations/monitoring/format.js';
 import {
   describeMove,
@@ -25,14 +27,16 @@ import {
   type ReshardContext,
   type ReshardRequest,
 } from './context.js';
+import { futureLimits } from './future-limits.js';
 import { goalsOfShards } from './goals.js';
 import { COPY_LIMIT_MS, NotYet, retry } from './retry.js';
 import type { ShardGoal, ShardState } from './shard-masters.js';
-import { planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
-import { SlotReconciler } from './slot-reconciler.js';
+import { neededBytesAfter, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
+import { memoryError, SlotReconciler } from './slot-reconciler.js';
 
 interface Observation {
   readonly reports: readonly Report[];
+  readonly groupView: GroupView;
   readonly layout: ShardedLayout;
 }
 
@@ -51,8 +55,9 @@ export class LayoutChange {
   /** @throws ServeError */
   async run(): Promise<void> {
     const { context, request } = this;
-    const { reports, layout } = await retry(context, () => this.observe());
-    const machines = this.machinesFor({ reports, layout });
+    const observation = await retry(context, () => this.observe());
+    const { reports, layout } = observation;
+    const machines = this.machinesFor(observation);
     const isLeaving = (name: MemberName): boolean => !machines.includes(name);
     if (
       request.phase === 'before' &&
@@ -60,6 +65,9 @@ export class LayoutChange {
     )
       return context.print('No server has to move.');
     const { shardCount = shardCountOf(layout) } = request;
+    const goal = `${counted(shardCount, 'shard')} on ${counted(machines.length, 'machine')}`;
+    if (layout.isChanging && request.shardCount === undefined && request.members === undefined)
+      context.print(`Continuing the unfinished change to ${goal}.`);
     checkedList(machines, [], true, shardCount);
     const requested = requestedLayout(layout, { shardCount, machines }, zonesIn(reports));
     // The zone of a silent machine is unknown, so the members keep their placement for a repeated request.
@@ -75,26 +83,31 @@ export class LayoutChange {
     this.committed = await retry(context, async () =>
       layoutIn([await context.commit('change-layout', subject)]),
     );
-    await retry(
-      context,
-      () =>
-        this.expectAll((shard) => shard.isDraining === true || isPlaced(shard), 'moving to other machines'),
-      COPY_LIMIT_MS,
-    );
+    // A shard that does not fit on its new machine yet moves there after its slots have left.
+    await retry(context, () => this.expectPlaced(), COPY_LIMIT_MS);
     await this.reconciler.run();
+    const roomDueMs = context.platform.clock.monotonicMs() + REPORT_EXPIRY_MS;
+    await retry(context, () => this.expectPlaced(roomDueMs), COPY_LIMIT_MS);
     await retry(context, () => this.expectAll(({ isDraining }) => isDraining !== true, 'being removed'));
     await retry(context, async () => {
       // This lowers the memory limits, and clients have written since the first check.
       await this.checkedMoves((await this.observe()).layout);
       await context.commit('finish-layout');
     });
-    context.print(`The group has ${counted(shardCount, 'shard')} on ${counted(machines.length, 'machine')}.`);
+    context.print(`The group has ${goal}.`);
   }
 
-  private machinesFor({ reports: [{ list }], layout }: Observation): readonly MemberName[] {
+  private machinesFor({ groupView, layout }: Observation): readonly MemberName[] {
     const { members, phase, shardCount } = this.request;
-    // A machine that was drained stays empty when only the number of shards changes.
-    if (members === undefined) return shardCount === undefined ? list.names : layout.machines;
+    const { list } = groupView;
+    // A machine that was drained stays empty when only the number of shards changes, and when a change continues.
+    if (members === undefined && (shardCount !== undefined || layout.isChanging)) return layout.machines;
+    if (members === undefined) {
+      // The list of one member may be outdated or wrong, so it drains no machine that runs.
+      const isAgreed = groupView.agreementOn(list) !== null;
+      const running = layout.machines.filter((name) => !isAgreed && groupView.reportOf(name) !== undefined);
+      return [...new Set([...list.names, ...running])];
+    }
     if (phase === 'before') return members.filter((name) => list.names.includes(name));
     const unknown = members.find((name) => !list.names.includes(name));
     if (unknown === undefined) return members;
@@ -105,12 +118,14 @@ export class LayoutChange {
   private async observe(): Promise<Observation> {
     const reports = await this.context.readReports();
     const layout = layoutIn(reports);
+    const groupView = GroupView.of(reports);
+    if (groupView === null) throw new NotYet('the group has not formed yet');
     const { committed } = this;
     if (committed !== null && layout.version < committed.version)
       throw new NotYet('the members that answer do not have the new layout');
     if (committed !== null && outlineOf(layout) !== outlineOf(committed))
       throw new ServeError('REFUSED', 'stopped, because the layout was changed again meanwhile');
-    return { reports, layout };
+    return { reports, groupView, layout };
   }
 
   private async readGoals(): Promise<ShardGoal[]> {
@@ -119,23 +134,42 @@ export class LayoutChange {
 
   /** @throws NotYet, ServeError if the data would not fit in that layout */
   private async checkedMoves(desired: ShardedLayout): Promise<Move[]> {
-    const divisor = memoryDivisorOf(remainingIn(desired).map(({ target }) => target));
-    const limitBytes = Math.ceil((await this.smallestBudgetBytes()) / divisor);
+    const { groupView, layout } = await this.observe();
+    const limits = await futureLimits(this.context.masters, groupView, finishedLayout(desired));
     const shards = await this.reconciler.readFitting((present) => {
       const loads = loadsIn(desired, present);
-      return shortagesAfter(loads, planMoves(loads), limitBytes);
+      return shortagesAfter(loads, planMoves(loads), limits);
     });
-    return planMoves(loadsIn(desired, shards));
+    const loads = loadsIn(desired, shards);
+    const moves = planMoves(loads);
+    const crowded = crowdedMachine(groupView, layout, desired, (number) => {
+      const load = loads[desired.shards.findIndex((shard) => shard.number === number)];
+      return neededBytesAfter(load, moves, limits.get(load.name)?.limitBytes ?? load.limitBytes);
+    });
+    if (crowded !== null)
+      throw new ServeError('REFUSED', `stopped, because ${crowded}. Choose fewer shards, or more machines.`);
+    return moves;
   }
 
-  /** `maxmemory` is the budget of a machine. */
-  private async smallestBudgetBytes(): Promise<number> {
-    const replies = await Promise.all(
-      (await this.readGoals()).map((goal) => this.context.masters.call(goal, ['CONFIG', 'GET', 'maxmemory'])),
-    );
-    return replies.reduce<number>(
-      (least, reply) => Math.min(least, Number(fieldsOf(reply)?.get('maxmemory')) || Infinity),
-      Infinity,
+  /**
+   * @param roomDueMs from then on a shard that waits for memory is an error. Without it such a shard is not awaited.
+   * @throws NotYet, ServeError
+   */
+  private async expectPlaced(roomDueMs?: number): Promise<void> {
+    const { groupView } = await this.observe();
+    const blocked = groupView.shards.flatMap((shard) => blockedMoveOf(groupView, shard) ?? []);
+    if (blocked.length > 0 && this.context.platform.clock.monotonicMs() >= (roomDueMs ?? Infinity))
+      throw memoryError(
+        blocked.map(
+          ({ named, machine, shortage }) =>
+            `${shardName(named)} cannot move to ${shortName(machine)}: ${shortage}`,
+        ),
+      );
+    const isExcused = (shard: NamedShard): boolean =>
+      roomDueMs === undefined && blocked.some(({ named }) => isSameShard(named, shard));
+    await this.expectAll(
+      (shard) => shard.isDraining === true || isPlaced(shard) || isExcused(shard),
+      'moving to other machines',
     );
   }
 
@@ -150,10 +184,6 @@ function layoutIn(reports: readonly Report[]): ShardedLayout {
   const layout = newestLayoutIn(reports);
   if (layout === null) throw new NotYet('the group has not formed yet');
   return layout;
-}
-
-function remainingIn({ shards }: ShardedLayout): NamedShard[] {
-  return shards.filter(({ isDraining }) => isDraining !== true);
 }
 
 function outlineOf(layout: ShardedLayout): string {

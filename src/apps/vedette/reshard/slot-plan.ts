@@ -1,5 +1,6 @@
 /** Plans the slot moves that give each remaining shard an equal share, and checks that the data fit. Pure. */
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { EQUAL_LIMIT_SHARE } from '../../../member/decisions/capacity.js';
 import { derivedBacklogBytes } from '../../../replication/backlog-size.js';
 
 /** A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
@@ -27,10 +28,15 @@ export interface Move<Shard extends ShardLoad = ShardLoad> {
   readonly slots: readonly number[];
 }
 
-export interface Shortage {
+export interface FutureLimit {
+  readonly limitBytes: number;
+  /** The machine that has it. */
+  readonly machine?: string;
+}
+
+export interface Shortage extends FutureLimit {
   readonly name: string;
   readonly neededBytes: number;
-  readonly limitBytes: number;
 }
 
 /** Moves as few slots as possible. No shard both gives and takes. @param shards own each slot once */
@@ -81,22 +87,29 @@ export function slotCountOf(moves: readonly Move[]): number {
 
 /**
  * The shards that would exceed their limit after the moves. A full shard that gains no slots and keeps its limit is not among them.
- * @param finalLimitBytes the limit of all shards afterwards, if the layout changes it
+ * @param limits by the name of the shard, if the layout changes them
  */
 export function shortagesAfter(
   shards: readonly ShardLoad[],
   moves: readonly Move[],
-  finalLimitBytes?: number,
+  limits?: ReadonlyMap<string, FutureLimit>,
 ): Shortage[] {
   return shards.flatMap((shard) => {
-    const total = (end: 'source' | 'target'): number =>
-      moves.reduce((sum, move) => sum + (move[end] === shard ? bytesOf(move) : 0), 0);
-    const limitBytes = finalLimitBytes ?? shard.limitBytes;
-    const usedBytes = [...shard.slotBytes.values()].reduce((sum, bytes) => sum + bytes, shard.baseBytes);
-    const isBacklogDerived = shard.backlogBytes === derivedBacklogBytes(shard.limitBytes);
-    const backlogBytes = isBacklogDerived ? derivedBacklogBytes(limitBytes) : shard.backlogBytes;
-    const neededBytes = usedBytes + backlogBytes + total('target') - total('source');
-    const isAffected = !shard.isDraining && (total('target') > 0 || limitBytes < shard.limitBytes);
-    return isAffected && neededBytes > limitBytes ? { name: shard.name, neededBytes, limitBytes } : [];
+    const { limitBytes, machine }: FutureLimit = limits?.get(shard.name) ?? shard;
+    const neededBytes = neededBytesAfter(shard, moves, limitBytes);
+    const gains = moves.some((move) => move.target === shard && bytesOf(move) > 0);
+    const isAffected = !shard.isDraining && (gains || limitBytes < EQUAL_LIMIT_SHARE * shard.limitBytes);
+    return isAffected && neededBytes > limitBytes
+      ? { name: shard.name, neededBytes, limitBytes, ...(machine && { machine }) }
+      : [];
   });
+}
+
+export function neededBytesAfter(shard: ShardLoad, moves: readonly Move[], limitBytes: number): number {
+  const total = (end: 'source' | 'target'): number =>
+    moves.reduce((sum, move) => sum + (move[end] === shard ? bytesOf(move) : 0), 0);
+  const usedBytes = [...shard.slotBytes.values()].reduce((sum, bytes) => sum + bytes, shard.baseBytes);
+  const isBacklogDerived = shard.backlogBytes === derivedBacklogBytes(shard.limitBytes);
+  const backlogBytes = isBacklogDerived ? derivedBacklogBytes(limitBytes) : shard.backlogBytes;
+  return usedBytes + backlogBytes + total('target') - total('source');
 }

@@ -151,12 +151,12 @@ async function settleAll(steps: readonly Promise<unknown>[]): Promise<void> {
   await Promise.all(steps);
 }
 
-function describeShortage({ name, neededBytes, limitBytes }: Shortage): string {
+function describeShortage({ name, neededBytes, limitBytes, machine }: Shortage): string {
   const [needed, limit, missing] = [neededBytes, limitBytes, neededBytes - limitBytes].map(formatBytes);
-  return `${name} would need about ${needed}, which is ${missing} above its limit of ${limit}`;
+  return `${name} would need about ${needed}, which is ${missing} above its limit of ${limit}${machine === undefined ? '' : ` on ${machine}`}`;
 }
 
-function memoryError(details: readonly string[]): ServeError {
+export function memoryError(details: readonly string[]): ServeError {
   const lines = details.map((detail) => `  ${detail}\n`).join('');
   return new ServeError(
     'REFUSED',

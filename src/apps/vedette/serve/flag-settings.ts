@@ -224,9 +224,10 @@ export function memberSettings(
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
     busyTimeoutMs: flags.busyTimeout ?? (flags.downAfter === undefined ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
     watchesMachines: flags.downAfter === undefined,
-    maxMemoryBytes: flags.maxmemory ?? budget.dataBytes,
+    totalMemoryBytes: Math.max(0, Math.floor(shareBytes)),
+    memoryBudgetBytes: flags.maxmemory ?? budget.dataBytes,
     bufferBytes: budget.bufferBytes,
-    isMaxMemoryGiven: flags.maxmemory !== undefined,
+    isBudgetGiven: flags.maxmemory !== undefined,
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
         ? null
@@ -294,6 +295,7 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
     snapshotFile: textFromBytes(values.dbfilename),
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
+    memoryBudgetBytes: limit === undefined ? undefined : values.maxmemory,
     hasUsers: lines.users.length > 0,
     hasOutputLimits: lines.places.has('client-output-buffer-limit'),
     hasBacklogSize: lines.places.has('repl-backlog-size'),

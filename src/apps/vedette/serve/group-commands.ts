@@ -6,6 +6,7 @@ import type { Terminal } from '../../../base/platform/terminal.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import { addLoginOptions } from '../login-flags.js';
 import { addAddressOptions, membersOf } from '../address-flags.js';
+import { isConfirmed } from '../confirmation.js';
 import { givenAddresses } from '../given-address.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
@@ -19,6 +20,7 @@ const DRY_RUN_HELP = 'only show the moves, and check that the data would fit in 
 interface GroupFlags extends LoginFlags, TlsFlags, ReshardFlags {
   readonly writersStopped?: true;
   readonly json?: true;
+  readonly yes?: true;
   readonly revert?: string;
   readonly revertUser?: string;
   readonly formerMembersFile?: string;
@@ -90,15 +92,21 @@ export function addGroupCommands(
 
   add(
     'accept-loss',
-    "force the group to continue with this member's data, which may lack the last writes",
-    async (connect, _flags, command) => {
+    "force the group to continue with this member's data, or without a lost shard; states what is lost",
+    async (connect, flags, command) => {
       if (membersOf(command).length > 1)
         command.error('error: name the one member whose data are to be kept');
-      const { acceptLoss } = await import('./accept-loss.js');
+      const { acceptLoss } = await import('../accept-loss/accept-loss.js');
       const { access, member } = await connect();
-      await acceptLoss(access, screen, member);
+      const asks = terminal.isInputTerminal && flags.yes !== true;
+      await acceptLoss(access, screen, member, {
+        isDryRun: flags.dryRun,
+        confirm: asks ? () => isConfirmed(terminal) : undefined,
+      });
     },
-  );
+  )
+    .option('--dry-run', 'only state what would be lost')
+    .option('--yes', 'do not ask at a terminal before whole slots are given up');
 
   add(
     'verify',
@@ -177,7 +185,11 @@ export function addGroupCommands(
 
   add('rebalance', 'spread the data over added members, and drain those that leave', runReshard)
     .option('--dry-run', DRY_RUN_HELP)
-    .option('--members <names>', "the desired member list (default: this member's list)", memberList)
+    .option(
+      '--members <names>',
+      "the desired member list (default: that of an unfinished change, or this member's list)",
+      memberList,
+    )
     .addOption(
       new Option(
         '--only <phase>',

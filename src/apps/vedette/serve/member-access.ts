@@ -58,11 +58,24 @@ export class MemberAccess {
   }
 
   /** @param subject the user or directive of the order, as bytes. @throws ServeError */
-  async request(name: MemberName, order: Order | null, subject?: string): Promise<PeerAnswer> {
+  async request(
+    name: MemberName,
+    order: Order | null,
+    subject?: string,
+    lostSlots?: string,
+  ): Promise<PeerAnswer> {
     const { hash } = this.machine;
     const password = this.password();
     const passwordTokens = [passwordToken(hash, password === undefined ? '' : passwordHash(hash, password))];
-    const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject };
+    const request = {
+      groupToken: null,
+      passwordTokens,
+      wantsSecret: false,
+      sender: null,
+      order,
+      subject,
+      lostSlots,
+    };
     const connection = new ClientConnection(this.machine, {
       address: addressOf(name, 'peers'),
       connectTimeoutMs: this.timeoutMs,

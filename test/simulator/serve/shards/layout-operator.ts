@@ -6,9 +6,9 @@ import type { SeededRandom, VirtualProcess } from '../../../../src/base/platform
 import { SLOT_COUNT } from '../../../../src/base/resp/key-slot.js';
 import { ClientConnection } from '../../../../src/client/connection.js';
 import type { Cluster } from '../../../../src/cluster/cluster.js';
-import { shardCountOf } from '../../../../src/member/decisions/sharded-layout.js';
 import {
   isPlaced,
+  shardCountOf,
   shardName,
   type NamedShard,
   type ShardedLayout,

@@ -4,7 +4,7 @@ import { createNodePlatform } from '../../../../src/base/platform/node/index.js'
 import type { MemberName } from '../../../../src/member/model/member-list.js';
 import type { Screen } from '../../../../src/apps/vedette/screen.js';
 import type { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
-import { acceptLoss } from '../../../../src/apps/vedette/serve/accept-loss.js';
+import { acceptLoss } from '../../../../src/apps/vedette/accept-loss/accept-loss.js';
 import { reportOf } from '../../../support/reports.js';
 
 const FOLLOWING = { master: 'b:6379', isLeading: false, isInSync: true, term: 9 };
@@ -33,6 +33,7 @@ it.each([
 ])('ends when %s leads in a later term', async (master, last) => {
   const servers = [WAITING, WAITING, FOLLOWING, last];
   expect(await run(servers)).toEqual([
+    'This continues with the data of a:6379, which may lack the last writes.',
     `${master} is the master. Members without data will resynchronize from it.`,
     expect.stringMatching(/^Warning: b:6379, c:6379 did not answer/),
   ]);

@@ -26,6 +26,10 @@ function shardsWith(borders: readonly number[], remaining: number, limitBytes = 
   });
 }
 
+function limitsOf(shards: readonly { name: string }[], limitBytes: number) {
+  return new Map(shards.map(({ name }) => [name, { limitBytes }]));
+}
+
 test('planning anew after each batch ends with equal shares, and moves no more than the first plan', () => {
   const borders = fc.array(fc.nat(SLOT_COUNT), { maxLength: 7 }).map((all) => all.sort((a, b) => a - b));
   const converges = fc.property(borders, fc.nat(), (ends, choice) => {
@@ -57,7 +61,7 @@ test('a small difference is tolerated, but no slot of a draining shard', () => {
 
 test('a backlog that follows the limit shrinks with it', () => {
   const shards = shardsWith([], 1, 2 ** 30).map((shard) => ({ ...shard, backlogBytes: 2 ** 26 }));
-  expect(shortagesAfter(shards, [], 2 ** 26)).toEqual([]);
+  expect(shortagesAfter(shards, [], limitsOf(shards, 2 ** 26))).toEqual([]);
 });
 
 test('a shard lacks memory only if it gains slots, or if its limit shrinks', () => {
@@ -65,8 +69,8 @@ test('a shard lacks memory only if it gains slots, or if its limit shrinks', () 
   expect(shortagesAfter(shrinking, planMoves(shrinking))).toEqual([
     { name: 's0', neededBytes: 16_484, limitBytes: 8200 },
   ]);
-  expect(shortagesAfter(shrinking, planMoves(shrinking), 17_000)).toEqual([]);
+  expect(shortagesAfter(shrinking, planMoves(shrinking), limitsOf(shrinking, 17_000))).toEqual([]);
   const full = shardsWith([8192], 2, 8200);
   expect(shortagesAfter(full, [])).toEqual([]);
-  expect(shortagesAfter(full, [], 8000)).toHaveLength(2);
+  expect(shortagesAfter(full, [], limitsOf(full, 8000))).toHaveLength(2);
 });

@@ -1,0 +1,130 @@
+/** `vedette group accept-loss`: states what is lost, and then lets the group continue without it. */
+import { delay } from '../../../base/platform/delay.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
+import type { LocalView } from '../../../member/decisions/local-view.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { majorityOf, serverName, shortName, type MemberName } from '../../../member/model/member-list.js';
+import { serverIn, type Report } from '../../../member/model/report.js';
+import { formatSlots } from '../../../member/model/slot-ranges.js';
+import { ROUND_MS } from '../../../member/times.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from '../serve/member-access.js';
+import { untilReport } from '../serve/orders.js';
+import { describeExtent, planLoss, prefixOf, refusalOf, type LossPlan } from './loss-plan.js';
+import { reopenLostSlots } from './lost-slots.js';
+
+export interface LossOptions {
+  readonly isDryRun?: boolean;
+  /** Asked before whole slots are given up. */
+  readonly confirm?: () => Promise<boolean>;
+}
+
+/** @throws ServeError */
+export async function acceptLoss(
+  access: MemberAccess,
+  screen: Pick<Screen, 'line'>,
+  member: MemberName,
+  { isDryRun, confirm }: LossOptions = {},
+): Promise<void> {
+  const plan = await checkedPlan(access, member);
+  const { promotions, emptied, lostSlots } = plan;
+  const lostCount = lostSlots?.size ?? 0;
+  const refusals = [...plan.refusals];
+  if (promotions.length + lostCount === 0)
+    throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
+  for (const line of describeExtent(
+    plan,
+    (ms) => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+  ))
+    screen.line(line);
+  if (isDryRun === true) return screen.line('Nothing was changed.');
+  if (lostCount > 0 && (await confirm?.()) === false) throw new ServeError('REFUSED', 'Nothing was changed.');
+
+  const ranges = lostSlots === null ? '' : formatSlots(lostSlots);
+  const failures: string[] = [];
+  for (const local of promotions) {
+    try {
+      await promote(access, screen, member, local, ranges);
+    } catch (error) {
+      if (!(error instanceof ServeError && error.code === 'REFUSED')) throw error;
+      failures.push(prefixOf(local.own.shard) + error.message);
+    }
+  }
+  if (failures.length > 0 && (lostCount > 0 || failures.length === promotions.length))
+    throw new ServeError('REFUSED', failures.join('\n'));
+  for (const refusal of [...failures, ...refusals]) screen.line(refusal);
+  if (lostSlots === null || lostCount === 0) return;
+  await reopenLostSlots(
+    access,
+    { platform: access.machine, print: (line) => screen.line(line) },
+    member,
+    emptied,
+    lostSlots,
+  );
+  screen.line('The lost slots are empty now, and take writes. To get their keys back from a backup:');
+  screen.line(`  vedette restore --from LOCATION ${shortName(member)} --slots ${ranges}`);
+}
+
+/** @throws ServeError */
+async function checkedPlan(access: MemberAccess, member: MemberName): Promise<LossPlan> {
+  for (let former = new SlotSet(); ; await delay(access.machine.timers, ROUND_MS)) {
+    // This machine may reach members from which that one is cut off.
+    const reports = await access.askAll(member);
+    const groupView = reports[0].group && GroupView.of(reports);
+    if (groupView === null)
+      throw new ServeError(
+        'REFUSED',
+        `${member} refuses: ${reports[0].trouble?.text ?? 'this member has no group yet'}`,
+      );
+    const plan = planLoss(groupView);
+    // The reports of the two ends of a slot move are from different moments, so its slots can seem lost once.
+    if (plan.lostSlots === null || plan.lostSlots.isSubsetOf(former)) {
+      for (const local of plan.promotions) await expectNoMaster(access, local);
+      return plan;
+    }
+    former = plan.lostSlots;
+  }
+}
+
+/** A server can be a working master while its member hangs. @throws ServeError */
+async function expectNoMaster(access: MemberAccess, local: LocalView): Promise<void> {
+  const scope = { list: local.groupView.list, shard: local.own.shard };
+  const silent = silentIn(local);
+  const leads = await Promise.all(silent.map((name) => access.leads(name, scope)));
+  if (leads.includes(true))
+    throw new ServeError(
+      'REFUSED',
+      refusalOf(local, `the server of ${silent[leads.indexOf(true)]} is running as master`),
+    );
+}
+
+/** @throws ServeError */
+async function promote(
+  access: MemberAccess,
+  screen: Pick<Screen, 'line'>,
+  member: MemberName,
+  local: LocalView,
+  lostSlots: string,
+): Promise<void> {
+  const { own, shard } = local;
+  const prefix = prefixOf(own.shard);
+  const formerTerm = own.view?.term ?? 0;
+  await access.request(member, 'accept-loss', serverName(own.name, own.shard?.number), lostSlots);
+  // A member that has copied the data can take over before the next report.
+  const hasMaster = (report: Report): boolean => {
+    const view = serverIn(report, own.shard)?.view ?? null;
+    return view !== null && (view.isLeading || (view.isInSync && view.term > formerTerm));
+  };
+  const master = serverIn(await untilReport(access, member, hasMaster), own.shard)?.view?.master ?? member;
+  screen.line(`${prefix}${master} is the master. Members without data will resynchronize from it.`);
+  const silent = silentIn(local);
+  if (silent.length < majorityOf(shard.members.length)) return;
+  screen.line(
+    `${prefix}Warning: ${silent.join(', ')} did not answer. If they are only partitioned, they may still accept writes, which are lost when they reconnect to ${member}. In that case stop ${member} now, and start it with an empty data directory.`,
+  );
+}
+
+function silentIn({ groupView, shard }: LocalView): MemberName[] {
+  return shard.members.filter((name) => groupView.contacts.get(name)?.kind !== 'answered');
+}

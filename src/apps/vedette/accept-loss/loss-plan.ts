@@ -1,0 +1,106 @@
+/** What `vedette group accept-loss` would do at a member, and what that loses. Pure. */
+import { SlotSet } from '../../../cluster/view/slots.js';
+import { objectionToLoss } from '../../../member/decisions/accept-loss.js';
+import type { GroupView } from '../../../member/decisions/group-view.js';
+import { LocalView } from '../../../member/decisions/local-view.js';
+import {
+  describeLostSlots,
+  describeShard,
+  fateOf,
+  planRecovery,
+  unclaimedSlots,
+  undecidedShards,
+} from '../../../member/decisions/recovery.js';
+import type { ShardView } from '../../../member/decisions/shard-view.js';
+import { shardName, type ShardId } from '../../../member/model/layout.js';
+import { sentenceOf } from '../../../member/model/report.js';
+import { counted } from '../../../operations/monitoring/format.js';
+
+export interface LossPlan {
+  /** The member's servers that become masters with their data. */
+  readonly promotions: readonly LocalView[];
+  /** The shards without any data, which begin anew. */
+  readonly emptied: readonly ShardView[];
+  /** The slots that lose all keys; null if servers of an earlier release leave that unknown. */
+  readonly lostSlots: SlotSet | null;
+  /** Why the other servers of the member stay as they are. */
+  readonly refusals: readonly string[];
+}
+
+export function planLoss(groupView: GroupView): LossPlan {
+  const { own, list } = groupView;
+  const promotions: LocalView[] = [];
+  const refusals = new Map<ShardView, string>();
+  const lost = new SlotSet();
+  for (const local of own.servers.flatMap(({ shard }) => LocalView.of(groupView, shard) ?? [])) {
+    const objection = objectionAt(local);
+    const plan = objection ?? (list.isCluster ? planRecovery(groupView, local.shard, local.own) : null);
+    if (typeof plan === 'string') {
+      refusals.set(local.shard, refusalOf(local, plan));
+      continue;
+    }
+    promotions.push(local);
+    if (plan !== null) lost.addAll(plan.lost);
+  }
+  const unclaimed = list.isCluster ? unclaimedSlots(groupView) : lost;
+  const undecided = undecidedShards(groupView).filter(
+    (shard) => !promotions.some((each) => each.shard === shard),
+  );
+  const isTotal = unclaimed !== null && unclaimed.size > 0 && undecided.length === 0;
+  const emptied = isTotal ? groupView.shards.filter((shard) => fateOf(groupView, shard) === 'empty') : [];
+  for (const shard of emptied) refusals.delete(shard);
+  return {
+    promotions,
+    emptied,
+    lostSlots: isTotal || unclaimed === null ? unclaimed : lost,
+    refusals: [...refusals.values()],
+  };
+}
+
+export function refusalOf({ own }: LocalView, reason: string): string {
+  return `${prefixOf(own.shard)}${own.name} cannot be promoted: ${reason}`;
+}
+
+export function prefixOf(shard: ShardId | undefined): string {
+  return shard === undefined ? '' : `${shardName(shard)}: `;
+}
+
+/** @param formatTime takes a Unix time in milliseconds */
+export function describeExtent(
+  { promotions, emptied, lostSlots }: LossPlan,
+  formatTime: (ms: number) => string,
+): string[] {
+  const lines = promotions.map(({ own: { name, shard, hasData, dataset } }) => {
+    if (!hasData) return `${name} has no data, so all keys are lost.`;
+    const data = dataset === undefined ? 'the data' : `the ${counted(dataset.keyCount, 'key')}`;
+    const end =
+      dataset?.lastWriteMs === undefined
+        ? ''
+        : `, and has stored nothing since ${formatTime(dataset.lastWriteMs)}`;
+    return `${prefixOf(shard)}This continues with ${data} of ${name}, which may lack the last writes${end}.`;
+  });
+  for (const shard of emptied)
+    lines.push(`No running member has data of ${describeShard(shard)}, so it begins empty.`);
+  if (lostSlots === null)
+    lines.push('Whole slots may be lost too, which servers of an earlier release cannot tell.');
+  else if (lostSlots.size > 0)
+    lines.push(
+      `This gives up ${describeLostSlots(lostSlots)} (${counted(lostSlots.size, 'slot')}), because no running server has their data.`,
+    );
+  return lines;
+}
+
+function objectionAt(local: LocalView): string | null {
+  const { groupView, own, shard } = local;
+  if (own.trouble !== undefined) return sentenceOf(own.trouble);
+  const objection = objectionToLoss(local);
+  if (objection !== null || own.hasData || !groupView.list.isCluster) return objection;
+  if (shard.members.length === 0) return 'it is a spare';
+  const silent = shard.members.filter((name) => shard.viewOf(name) === null);
+  if (silent.length > 0)
+    return `it has no data, and ${silent.join(' and ')} may have them. Start each member of the shard, with an empty data directory if its disk is lost`;
+  const [undecided] = undecidedShards(groupView);
+  return undecided === undefined
+    ? 'it has no data'
+    : `it has no data, and ${describeShard(undecided)} has to be recovered first`;
+}

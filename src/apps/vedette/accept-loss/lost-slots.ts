@@ -1,0 +1,61 @@
+/** Gives the slots that no shard has to the shards that have lost them, or else to the master with the fewest. */
+import { SlotSet } from '../../../cluster/view/slots.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
+import { describeShard, fateOf, unclaimedSlots } from '../../../member/decisions/recovery.js';
+import type { ShardView } from '../../../member/decisions/shard-view.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { serverName, type MemberName } from '../../../member/model/member-list.js';
+import { formatSlots } from '../../../member/model/slot-ranges.js';
+import { NotYet, retry, type RetryContext } from '../reshard/retry.js';
+import type { MemberAccess } from '../serve/member-access.js';
+
+/** @throws ServeError */
+export async function reopenLostSlots(
+  access: MemberAccess,
+  context: RetryContext,
+  member: MemberName,
+  emptied: readonly ShardView[],
+  lostSlots: SlotSet,
+): Promise<void> {
+  for (const { named } of emptied) {
+    if (named === undefined) continue;
+    const subject = JSON.stringify({ number: named.number, since: named.since });
+    await retry(context, () => access.request(member, 'empty-shard', subject).catch(postpone));
+  }
+  const isFormer = ({ named }: ShardView): boolean =>
+    named !== undefined &&
+    emptied.some((each) => each.named?.number === named.number && each.named.since === named.since);
+  await retry(context, async () => {
+    const groupView = GroupView.of(await access.askAll(member).catch(postpone));
+    if (groupView === null || groupView.shards.some(isFormer))
+      throw new NotYet('the members do not have the new layout');
+    const slots = [...(unclaimedSlots(groupView) ?? lostSlots).intersection(lostSlots)];
+    if (slots.length === 0) return;
+    const [shard, ...others] = recipientsIn(groupView);
+    const share = formatSlots(SlotSet.of(slots.slice(0, Math.ceil(slots.length / (others.length + 1)))));
+    const name =
+      (fateOf(groupView, shard) === 'led' ? shard.leader?.name : headAmongEmpty(shard)) ?? shard.members[0];
+    await access.request(name, 'adopt-slots', serverName(name, shard.named?.number), share).catch(postpone);
+    throw new NotYet(`${describeShard(shard)} is taking slots ${share}`);
+  });
+}
+
+/** @throws NotYet */
+function recipientsIn(groupView: GroupView): ShardView[] {
+  const { shards } = groupView;
+  const starting = shards.find((shard) => fateOf(groupView, shard) === 'unknown');
+  if (starting !== undefined) throw new NotYet(`the servers of ${describeShard(starting)} are starting`);
+  const slotless = shards.filter(({ slotCount }) => slotCount === 0);
+  const staying = slotless.filter(({ named }) => named?.isDraining !== true);
+  if (staying.length > 0) return staying;
+  return slotless.length > 0 ? slotless : shards.toSorted((a, b) => a.slotCount - b.slotCount).slice(0, 1);
+}
+
+function headAmongEmpty(shard: ShardView): MemberName | undefined {
+  return shard.members.find((name) => shard.viewOf(name)?.master === null);
+}
+
+/** The command has checked its request, so the cause is the state of the members. */
+function postpone(error: unknown): never {
+  throw error instanceof ServeError ? new NotYet(error.message) : error;
+}

@@ -1,0 +1,55 @@
+/** Gives this node's shard the slots that its member has chosen after a loss of data (member/decisions/recovery.ts). */
+import type { ClusterActions } from '../cluster-actions.js';
+import type { Messenger } from '../messenger.js';
+import type { NodeContext } from '../node-context.js';
+import type { OpenSlots } from '../open-slots/open-slots.js';
+import type { SlotOwnership } from '../ownership.js';
+import type { StateMonitor } from '../state-monitor.js';
+import { formatRanges } from '../view/slot-ranges.js';
+import type { SlotSet } from '../view/slots.js';
+import type { SlotDisputes } from './slot-disputes.js';
+
+export interface ForcedSlotsParts {
+  readonly context: NodeContext;
+  readonly actions: ClusterActions;
+  readonly disputes: SlotDisputes;
+  readonly ownership: SlotOwnership;
+  readonly openSlots: OpenSlots;
+  readonly messenger: Messenger;
+  readonly state: StateMonitor;
+}
+
+export class ForcedSlots {
+  constructor(private readonly parts: ForcedSlotsParts) {}
+
+  /** As `CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS`, with exactly these slots. Returns the reason against it, or null. */
+  promote(slots: SlotSet): string | null {
+    const { context, actions, disputes } = this.parts;
+    const { view } = context;
+    const master = view.myMaster;
+    if (master === null) return 'this replica does not know its master';
+    view.setOwnerOfAll(master.slots.difference(slots), null);
+    view.setOwnerOfAll(slots, master);
+    // The member has compared the claims of all shards.
+    disputes.clear();
+    actions.failOver('takeover', true);
+    context.store.saveBinding();
+    return null;
+  }
+
+  /** This master takes slots whose data no shard has. Returns the reason against it, or null. */
+  adopt(slots: SlotSet): string | null {
+    const { context, ownership, openSlots, messenger, state } = this.parts;
+    const { view, store, log } = context;
+    if (!view.myself.isMaster) return 'this server is a replica';
+    log.warning(`Taking slots ${formatRanges(slots)}, whose data are lost (user request).`);
+    view.setOwnerOfAll(slots, view.myself);
+    openSlots.record();
+    // The other nodes still give these slots to a dead master.
+    ownership.raiseEpoch();
+    state.update();
+    store.saveBinding();
+    messenger.broadcastPong();
+    return null;
+  }
+}

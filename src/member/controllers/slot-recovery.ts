@@ -1,0 +1,108 @@
+/** Applies decisions/recovery.ts to one node: carries out `accept-loss`, and names the slots that no shard has. */
+import type { SlotSet } from '../../cluster/view/slots.js';
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { formatRanges } from '../../cluster/view/slot-ranges.js';
+import type { ServerProcess } from '../components/server-process.js';
+import { rangesTextOf } from '../components/views.js';
+import type { LocalView } from '../decisions/local-view.js';
+import {
+  areAllSlotsServed,
+  describeLostSlots,
+  describeShard,
+  fateOf,
+  planRecovery,
+  unclaimedSlots,
+  undecidedShards,
+} from '../decisions/recovery.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Deadlines } from '../model/schedule.js';
+import { formatSlots, parseSlots } from '../model/slot-ranges.js';
+import { REPORT_EXPIRY_MS } from '../times.js';
+
+type Done = (refusal: string | null) => void;
+
+export class SlotRecovery {
+  private readonly conditions: ConditionTimer<'unclaimed'>;
+
+  constructor(
+    private readonly server: ServerProcess,
+    deadlines: Deadlines,
+  ) {
+    this.conditions = new ConditionTimer(deadlines);
+  }
+
+  /** The reports of the two ends of a slot move are from different moments, and a new group takes its slots after its start. */
+  reconcile({ groupView, shard, own }: LocalView): Note[] {
+    const isSuspect =
+      shard.members.length > 0 && !areAllSlotsServed(groupView) && undecidedShards(groupView).length === 0;
+    const unclaimed = isSuspect ? unclaimedSlots(groupView) : null;
+    if (
+      !this.conditions.hasHeld('unclaimed', (unclaimed?.size ?? 0) > 0, REPORT_EXPIRY_MS) ||
+      unclaimed === null
+    )
+      return [];
+    const loss = describeLostSlots(unclaimed);
+    if (fateOf(groupView, shard) === 'empty') {
+      const empty = shard.servers.map(({ name }) => name).sort();
+      return [
+        {
+          kind: 'lost-copies',
+          text: `No data at ${empty.join(', ')}.`,
+          detail: `No running server has slots ${formatSlots(unclaimed)}. If a disk with them still exists, start its member with it. To give up ${loss}, and then restore them from a backup:`,
+          command: `vedette group accept-loss ${empty[0]}`,
+          loss: { empty, newcomers: [], silent: [], best: null },
+        },
+      ];
+    }
+    if (groupView.shards.some((each) => fateOf(groupView, each) === 'empty' && each.servers.length > 0))
+      return [];
+    if (groupView.shards.find(({ master }) => master !== null)?.master !== own) return [];
+    // The machines of a lost shard that have been replaced run no server of it yet.
+    const text = `No running server has slots ${formatSlots(unclaimed)}.`;
+    const detail = `If a disk with them still exists, start its member with it. To give up ${loss}, and then restore them from a backup:`;
+    return [{ kind: 'problem', text, detail, command: `vedette group accept-loss ${own.name}` }];
+  }
+
+  /** Makes this server the master with its data. @param accepted the slots whose loss the operator was told of */
+  promote({ groupView, shard, own }: LocalView, accepted: string, done: Done): void {
+    if (!own.hasData) return done('it has no data');
+    const plan = planRecovery(groupView, shard, own);
+    if (plan === null) return this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], done);
+    if (typeof plan === 'string') return done(plan);
+    const unannounced = plan.lost.difference(parseSlots(accepted));
+    if (unannounced.size > 0)
+      return done(
+        `that would also lose ${describeLostSlots(unannounced)}; run \`vedette group accept-loss\` of this release again`,
+      );
+    this.server.order([MEMBER_COMMAND, 'PROMOTE', formatRanges(plan.slots)], done);
+  }
+
+  /** Makes this master the owner of slots that no shard has. */
+  adopt(local: LocalView, slots: SlotSet, done: Done): void {
+    const objection = this.objectionToAdoption(local, slots);
+    if (objection === null) this.server.order([MEMBER_COMMAND, 'ADOPT', formatRanges(slots)], done);
+    else done(objection);
+  }
+
+  private objectionToAdoption({ groupView, shard, own }: LocalView, slots: SlotSet): string | null {
+    const nodes = this.server.view?.nodes ?? [];
+    const [undecided] = undecidedShards(groupView);
+    if (undecided !== undefined) return `${describeShard(undecided)} has no master, and may have these slots`;
+    if (fateOf(groupView, shard) === 'led' && shard.master !== own)
+      return `${shard.leader?.name} is the master of its shard`;
+    const unclaimed = unclaimedSlots(groupView);
+    if (unclaimed === null || !slots.isSubsetOf(unclaimed))
+      return 'a shard has some of these slots, or may have them';
+    for (const { name, view } of groupView.servers) {
+      if (view === null || view === own.view) continue;
+      const node = nodes.find(({ id }) => id === view.node?.id);
+      // The epoch of this server must exceed those that the others know.
+      if (node?.isConnected !== true) return `its server has not met that of ${name} yet`;
+      // A report can be older than a slot move.
+      if (parseSlots(rangesTextOf(node)).intersection(slots).size > 0)
+        return `the server of ${name} has some of these slots`;
+    }
+    return null;
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Whether data fit on a machine. A machine has a *budget*, which is its `maxmemory`. Each of its servers has a *limit*, which is
+ * its share of that budget. Pure.
+ */
+import { formatBytes } from '../../operations/monitoring/format.js';
+import { shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
+import type { MemberName } from '../model/member-list.js';
+import { idleBytesOf, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
+import type { Note } from '../model/note-kinds.js';
+import type { GroupView } from './group-view.js';
+import type { ShardView } from './shard-view.js';
+
+/** Machines of one type differ by this much, and so do the default budgets. */
+export const EQUAL_LIMIT_SHARE = 0.98;
+
+/** The layout has the memory of the machines that do not answer. Undefined for a member of 0.5.0. */
+export function memoryOf(groupView: GroupView, name: MemberName): MachineMemory | undefined {
+  const report = groupView.reportOf(name);
+  if (report !== undefined) return report.memory;
+  const stored = shardedLayoutOf(groupView.group)?.memory?.find((each) => each.name === name);
+  // It gets the group's value when it returns.
+  const shared = groupView.all.find(({ memory }) => memory?.source === 'group')?.memory;
+  return stored && shared ? { ...stored, source: 'group', budgetBytes: shared.budgetBytes } : stored;
+}
+
+/** The limit of a server with this divisor on this machine; undefined if it is unknown. */
+export function limitOn(
+  groupView: GroupView,
+  name: MemberName,
+  divisor: number,
+  layout: ShardedLayout | null,
+): number | undefined {
+  const memory = memoryOf(groupView, name);
+  return memory && serverLimitBytes(memory, divisor, layout?.budgetsFollowLayout === true);
+}
+
+/** Why a server with this limit would evict keys of the shard, or refuse its writes, although the present master does not; null if nothing shows that. */
+export function shortageAt(
+  groupView: GroupView,
+  { master, named }: ShardView,
+  limitBytes: number,
+): string | null {
+  if (master?.usedBytes === undefined || master.usedBytes <= limitBytes) return null;
+  const presentBytes = limitOn(
+    groupView,
+    master.name,
+    named?.memoryDivisor ?? 1,
+    shardedLayoutOf(groupView.group),
+  );
+  if (limitBytes >= EQUAL_LIMIT_SHARE * (presentBytes ?? 0)) return null;
+  return `the data need about ${formatBytes(master.usedBytes)}, and the limit there is ${formatBytes(limitBytes)}`;
+}
+
+/** The same for the server that the present layout would give this machine. */
+export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
+  const limitBytes = limitOn(
+    groupView,
+    name,
+    shard.named?.memoryDivisor ?? 1,
+    shardedLayoutOf(groupView.group),
+  );
+  return limitBytes === undefined ? null : shortageAt(groupView, shard, limitBytes);
+}
+
+/** The machine to which a shard does not move, because it has too little memory. */
+export function blockedMoveOf(
+  groupView: GroupView,
+  shard: ShardView,
+): { readonly named: NamedShard; readonly machine: MemberName; readonly shortage: string } | null {
+  const { named } = shard;
+  if (named === undefined) return null;
+  for (const machine of named.target) {
+    const shortage = named.members.includes(machine) ? null : shortageOn(groupView, shard, machine);
+    if (shortage !== null) return { named, machine, shortage };
+  }
+  return null;
+}
+
+export function memoryNote(name: MemberName, shortage: string): Note {
+  return {
+    kind: 'weakness',
+    text: `${name} has too little memory to become the master.`,
+    detail: `It would evict keys or refuse writes, because ${shortage}. It takes over only if no other replica can. Raise its maxmemory.`,
+  };
+}
+
+/**
+ * Why a machine cannot run the servers that a new layout adds to it; null if all can.
+ * @param dataBytesOf the memory that the data of a shard will need
+ */
+export function crowdedMachine(
+  groupView: GroupView,
+  layout: ShardedLayout,
+  next: ShardedLayout,
+  dataBytesOf: (shardNumber: number) => number = () => 0,
+): string | null {
+  for (const name of next.machines) {
+    const [present, future] = [layout, next].map(({ shards }) =>
+      shards.filter(({ target }) => target.includes(name)),
+    );
+    const totalBytes = memoryOf(groupView, name)?.totalBytes ?? Infinity;
+    const neededBytes = future.reduce(
+      (sum, { number }) => sum + dataBytesOf(number),
+      idleBytesOf(future.length),
+    );
+    if (future.length > present.length && neededBytes > totalBytes)
+      return `${name} would need about ${formatBytes(neededBytes)} for ${future.length} servers and their data, and has ${formatBytes(totalBytes)}`;
+  }
+  return null;
+}

@@ -1,0 +1,65 @@
+/** What a member with `--shards` waits for, and the states of its layout that only an operator ends. Pure. */
+import { hostsOf, memoryDivisorOf, shardCountOf, shardName, type ShardedLayout } from '../model/layout.js';
+import { counted } from '../../operations/monitoring/format.js';
+import type { MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import { blockedMoveOf } from './capacity.js';
+import type { GroupView } from './group-view.js';
+import { acceptorsOf } from './layout-consensus.js';
+
+export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[] {
+  return [...capacityNotes(groupView), ...goalNotes(groupView, layout)];
+}
+
+/**
+ * Why a new member that replaces a lost machine is not ready; null if the next restart of another member is safe, or if waiting would
+ * not help. A shard that is down needs its operator, and members of 0.5.0 replace a machine only when all have the new list.
+ */
+export function replacementNote(groupView: GroupView, layout: ShardedLayout): Note | null {
+  const { own, list, shards } = groupView;
+  const acceptors = acceptorsOf(layout).flatMap((name) => groupView.reportOf(name) ?? []);
+  if (own.agreedNames !== undefined || acceptors.some(({ memory }) => memory === undefined)) return null;
+  const isLost = (name: MemberName): boolean =>
+    !list.names.includes(name) && groupView.reportOf(name) === undefined;
+  const lost = acceptorsOf(layout).filter(isLost);
+  const isReplaceable =
+    layout.machines.includes(own.name) ||
+    layout.machines.every((name) => list.names.includes(name) || isLost(name));
+  const shard = shards.find(
+    ({ named, isWritable }) => isWritable && named !== undefined && hostsOf(named).some(isLost),
+  );
+  if (shard?.named === undefined || !isReplaceable) return null;
+  return waiting(
+    `${own.name} is not ready before ${lost.join(' and ')} ${lost.length === 1 ? 'is' : 'are'} replaced in ${shardName(shard.named)}.`,
+    'Do not restart another member meanwhile.',
+  );
+}
+
+function capacityNotes(groupView: GroupView): Note[] {
+  return groupView.shards
+    .flatMap((shard) => blockedMoveOf(groupView, shard) ?? [])
+    .filter(({ machine }) => machine === groupView.own.name)
+    .map(({ named, machine, shortage }) => ({
+      kind: 'weakness',
+      text: `${shardName(named)} does not move to ${machine}, which has too little memory.`,
+      detail: `Its move waits, because ${shortage}. Raise maxmemory there, delete data, or choose other machines.`,
+    }));
+}
+
+function goalNotes({ list }: GroupView, layout: ShardedLayout): Note[] {
+  const command = `vedette group rebalance ${list.names[0]}`;
+  if (layout.isChanging) {
+    const goal = `${counted(shardCountOf(layout), 'shard')} on ${layout.machines.join(', ')}`;
+    const detail = `Its goal is ${goal}. If its command was interrupted, continue with:`;
+    return [{ kind: 'information', text: 'A resharding has not finished.', detail, command }];
+  }
+  const unused = list.names.filter((name) => !layout.machines.includes(name));
+  if (unused.length > 0) {
+    const text = `No shard is placed on ${unused.join(', ')}.`;
+    return [{ kind: 'information', text, detail: 'To use all members:', command }];
+  }
+  const divisor = memoryDivisorOf(layout.shards.map(({ target }) => target));
+  if (layout.shards.every(({ memoryDivisor }) => memoryDivisor === divisor)) return [];
+  const text = 'The shards have the memory limits of a larger group, and together may exceed maxmemory.';
+  return [{ kind: 'waiting', text, detail: 'To check that the data fit, and to lower the limits:', command }];
+}

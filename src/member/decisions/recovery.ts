@@ -1,0 +1,103 @@
+/**
+ * Decides which slots a shard has after `accept-loss`, and whose keys are lost. A shard keeps the slots that its data have, whatever
+ * the cluster bus says. It gets other ones only if the data of no shard have them. Pure.
+ */
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import { SlotSet } from '../../cluster/view/slots.js';
+import { hostsOf, shardName } from '../model/layout.js';
+import { shortName } from '../model/member-list.js';
+import type { ServerReport } from '../model/report.js';
+import { formatSlots, parseSlots } from '../model/slot-ranges.js';
+import type { GroupView } from './group-view.js';
+import { bestCopy, type ShardView } from './shard-view.js';
+
+/**
+ * `led`: a master has its data. `down`: a server has them, or an older state of them. `empty`: no machine has any.
+ * `unknown`: a machine that may have them does not answer, or its server does not run.
+ */
+export type ShardFate = 'led' | 'down' | 'empty' | 'unknown';
+
+export interface Recovery {
+  /** The slots that the shard has afterwards. */
+  readonly slots: SlotSet;
+  /** Those of them that begin without keys. */
+  readonly lost: SlotSet;
+}
+
+export function fateOf(groupView: GroupView, shard: ShardView): ShardFate {
+  const { master, servers, named, members } = shard;
+  if (master !== null && (master.hasData || shard.slotCount > 0)) return 'led';
+  if (servers.some(({ hasData, view }) => hasData && view !== null)) return 'down';
+  const isEmpty = ({ hasData, view, trouble }: ServerReport): boolean =>
+    !hasData && view !== null && trouble === undefined;
+  // The operator has given a silent machine up if the layout has another one in its place.
+  const isGivenUp = (name: ShardView['members'][number]): boolean =>
+    named?.target.includes(name) === false && groupView.contacts.get(name)?.kind !== 'answered';
+  const isAccountedFor = hostsOf(named ?? { members }).every(
+    (name) => shard.serverOf(name) !== undefined || isGivenUp(name),
+  );
+  return isAccountedFor && servers.every(isEmpty) ? 'empty' : 'unknown';
+}
+
+/** Whether the masters account for all slots. */
+export function areAllSlotsServed({ shards }: GroupView): boolean {
+  return shards.reduce((sum, { slotCount }) => sum + slotCount, 0) >= SLOT_COUNT;
+}
+
+/** The slots that are in the data of no running server; null if a server of an earlier release does not name its slots. */
+export function unclaimedSlots(groupView: GroupView): SlotSet | null {
+  const slots = SlotSet.all();
+  for (const shard of groupView.shards) {
+    const node = copyOf(groupView, shard)?.view?.node;
+    if (node?.ranges !== undefined) slots.deleteAll(parseSlots(node.ranges));
+    else if (node !== undefined) return null;
+  }
+  return slots;
+}
+
+/** The shards without a master that are not known to be empty. They may have the unclaimed slots, so nobody else may take those. */
+export function undecidedShards(groupView: GroupView): ShardView[] {
+  return groupView.shards.filter((shard) => ['down', 'unknown'].includes(fateOf(groupView, shard)));
+}
+
+/** For the server with the best copy of a shard that takes no writes. A text is the reason against it, and null stands for an earlier release. */
+export function planRecovery(
+  groupView: GroupView,
+  shard: ShardView,
+  { view }: ServerReport,
+): Recovery | string | null {
+  const unclaimed = unclaimedSlots(groupView);
+  if (unclaimed === null || view?.node?.ranges === undefined) return null;
+  const slots = parseSlots(view.node.ranges);
+  const assigned = parseSlots(view.node.assignedRanges ?? view.node.ranges);
+  const others = groupView.shards.filter((each) => each !== shard);
+  for (const other of others) {
+    const theirs = parseSlots(copyOf(groupView, other)?.view?.node?.ranges ?? '');
+    // If two outdated copies have a slot, the bus knows to which one it has moved.
+    slots.deleteAll(fateOf(groupView, other) === 'led' ? theirs : theirs.difference(assigned));
+  }
+  const moved = slots.difference(assigned);
+  const silent = others.find((other) => fateOf(groupView, other) === 'unknown');
+  if (moved.size > 0 && silent !== undefined)
+    return `slots ${formatSlots(moved)} have moved away since, and may be at ${describeShard(silent)}; start its members first`;
+  const isLast = others.every((other) => fateOf(groupView, other) === 'led');
+  const lost = isLast ? unclaimed : unclaimed.intersection(assigned);
+  slots.addAll(lost);
+  return { slots, lost };
+}
+
+export function describeShard({ named, members }: ShardView): string {
+  return named === undefined ? `the shard of ${shortName(members[0])}` : shardName(named);
+}
+
+/** The extent of a loss of whole slots, for the middle of a sentence. */
+export function describeLostSlots(slots: SlotSet): string {
+  return `all keys of slots ${formatSlots(slots)}`;
+}
+
+/** The server whose data the shard has, or would continue with. */
+function copyOf(groupView: GroupView, shard: ShardView): ServerReport | null {
+  return fateOf(groupView, shard) === 'led'
+    ? shard.master
+    : bestCopy(shard.servers.filter(({ hasData }) => hasData));
+}
