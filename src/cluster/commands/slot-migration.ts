@@ -3,6 +3,7 @@ import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
+import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-parts.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
@@ -177,6 +178,7 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
 }
 
 /**
+ * - `LIMIT`: replies with the longest argument that an import may have, whatever the limits for clients are.
  * - `BEGIN name source-id range ...`: commands for keys of these slots follow. They get no replies.
  * - `CONFIRM number`: replies with the number when everything before it is executed.
  * - `PREPARE`: the source has paused writes. Replies with the greatest known epoch.
@@ -198,6 +200,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     else reply.error(SYNTAX_ERROR);
     return;
   }
+  if (action === 'limit') return reply.integer(LONGEST_STRING_BYTES);
   if (action === 'held') return replyHeld(client, args, context);
   const isBegin = action === 'begin';
   const slots = parseRanges(args.slice(isBegin ? 5 : 4).join(' '));

@@ -6,7 +6,7 @@
  * is known to have all its keys (unsent-keys.ts). Otherwise all keys of its unit are sent later instead. So this needs no view of
  * one moment, no memory for old values, and works beside other snapshots.
  *
- * Large values come last in their slot. Some at a time are frozen, and sent piece by piece. The changes of the slot wait
+ * Large values come last in their slot. Some at a time are frozen, and sent piece by piece (large-key.ts). The changes of the slot wait
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
  *
  * The walk does not list a slot's keys, and waits while a slow script is suspended. pace.ts limits its lead over the target.
@@ -14,28 +14,23 @@
 import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { KeyTable } from '../../data/keyspace/store/key-table.js';
-import { LargePayload } from '../../engine/key-transfer/large-payload.js';
 import { DumpEncoder, type DumpOptions } from '../../engine/persistence/rdb/dump-payload.js';
 import { TypeCode } from '../../data/keyspace/value.js';
 import { needsSteps } from '../../data/value-types/index.js';
 import { SLOT_COUNT, slotOfRange } from '../../base/resp/key-slot.js';
 import { Request } from '../../base/resp/request.js';
+import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import { NO_DATABASE, type PropagationSink } from '../../engine/server/dispatch/propagation.js';
 import type { Server } from '../../engine/server/server.js';
 import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
+import { LargeKey } from './large-key.js';
 import { UnsentKeys } from './unsent-keys.js';
 
 const ELSEWHERE = 0;
 const WAITING = 1;
 const CURRENT = 2;
 const SENT = 3;
-
-interface LargeKey {
-  readonly key: string;
-  readonly expireAtMs: number;
-  readonly payload: LargePayload;
-}
 
 export class SlotStream implements PropagationSink {
   readonly destination = 'replicas';
@@ -44,6 +39,10 @@ export class SlotStream implements PropagationSink {
   slotsSent = 0;
   /** The dataset was emptied or replaced, so that this stream is useless. */
   isBroken = false;
+  /** The longest argument that the target accepts. */
+  maxArgumentBytes = LONGEST_STRING_BYTES;
+  /** The last key with a longer element. */
+  oversizedKey: string | null = null;
 
   private readonly phases = new Uint8Array(SLOT_COUNT);
   private readonly waiting: Iterator<number>;
@@ -59,8 +58,7 @@ export class SlotStream implements PropagationSink {
   private large: LargeKey[] | null = null;
   /** Changes of the current slot that wait for its large values. */
   private held: Buffer[] = [];
-  /** The pieces of a large value that are left to send. All other commands wait, because its command is incomplete. */
-  private pieces: Iterator<Buffer> | null = null;
+  /** Changes of other slots that wait for the end of a large value's command. */
   private interrupted: Buffer[] = [];
   /** Pieces of large values that were serialised, but not sent. They count as work of a slice. */
   private serialisedBytes = 0;
@@ -98,11 +96,12 @@ export class SlotStream implements PropagationSink {
 
   close(): void {
     this.server.propagation.removeSink(this);
+    for (const each of this.large ?? []) each.release();
   }
 
   /** False while a command is incomplete, so that no other one may be sent. */
   get isWhole(): boolean {
-    return this.pieces === null;
+    return this.large?.at(-1)?.isInsideCommand !== true;
   }
 
   /** Sends the next keys. Returns false when all keys have been sent. */
@@ -171,7 +170,7 @@ export class SlotStream implements PropagationSink {
 
   /** @param encoded is copied */
   private sendChange(encoded: Buffer): void {
-    if (this.pieces === null) this.batch.raw(encoded);
+    if (this.isWhole) this.batch.raw(encoded);
     else this.interrupted.push(Buffer.from(encoded));
   }
 
@@ -239,8 +238,7 @@ export class SlotStream implements PropagationSink {
         this.batch.add(['DEL', key]);
         continue;
       }
-      const payload = new LargePayload(entry, this.dumpOptions);
-      large.push({ key, expireAtMs: entry.expiresAtMs ?? 0, payload });
+      large.push(new LargeKey(entry, this.batch, this.dumpOptions, this.maxArgumentBytes));
     }
     this.large = large;
   }
@@ -254,22 +252,12 @@ export class SlotStream implements PropagationSink {
       this.large = null;
       return;
     }
-    const { key, expireAtMs, payload } = next;
-    if (this.pieces === null) {
-      const pieceBytes = payload.serialiseNext();
-      this.serialisedBytes += pieceBytes;
-      if (pieceBytes > 0) return;
-      this.batch.beginRestore(key, expireAtMs, payload.sizeBytes);
-      this.pieces = payload.pieces.values();
+    const serializedBytes = next.step();
+    if (next.maxArgumentBytes > this.maxArgumentBytes) this.oversizedKey = next.key;
+    if (serializedBytes !== null) {
+      this.serialisedBytes += serializedBytes;
       return;
     }
-    const piece = this.pieces.next();
-    if (piece.done !== true) {
-      this.batch.raw(piece.value);
-      return;
-    }
-    this.batch.restoreTail();
-    this.pieces = null;
     for (const change of this.interrupted) this.batch.raw(change);
     this.interrupted = [];
     large.pop();

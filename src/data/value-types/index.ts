@@ -49,6 +49,12 @@ export function* commandsOfKey(entry: Entry): Iterable<readonly string[]> {
   if (expiresAtMs !== null) yield ['PEXPIREAT', key, String(expiresAtMs)];
 }
 
+/** Short commands that create a value under a key that does not exist. A value that can change between them must be frozen. */
+export function piecesOf(key: string, value: Value): Iterable<readonly string[]> {
+  const type = typeOf(value);
+  return (type.pieces ?? type.commands)(key, value);
+}
+
 /** A value that is being read from a snapshot or a payload. As a literal V8 would soon allocate it in the old generation. */
 export class Load {
   constructor(

@@ -51,6 +51,8 @@ export interface ValueType<Handle = unknown> {
   readonly wholeLoaders: Readonly<Partial<Record<ValueTypeCode, WholeLoader>>>;
   /** The commands that Redis writes for a key with `aof-use-rdb-preamble no`. */
   readonly commands: (key: string, value: Value) => Iterable<readonly string[]>;
+  /** The commands that send a value in pieces, if {@link commands} are too long for that or lose a part of it. */
+  readonly pieces?: (key: string, value: Value) => Iterable<readonly string[]>;
 }
 
 /**
@@ -65,10 +67,22 @@ export function handleOf<Handle>(value: Value, type: ValueType<Handle>): Handle 
 /** AOF_REWRITE_ITEMS_PER_CMD in Redis. */
 const ITEMS_PER_COMMAND = 64;
 
-/** Commands with up to 64 items each. @param next gives the arguments of the next item */
+/** A quarter of the lowest `proto-max-bulk-len` and `client-query-buffer-limit`. */
+export const MAX_PIECE_BYTES = 256 * 1024;
+
+/** Commands with up to 64 items each. Only a single item exceeds the size of a piece. @param next gives the arguments of the next item */
 export function* inGroups(head: readonly string[], count: number, next: () => string[]): Iterable<string[]> {
-  for (let start = 0; start < count; start += ITEMS_PER_COMMAND) {
-    const items = Array.from({ length: Math.min(count - start, ITEMS_PER_COMMAND) }, next);
-    yield head.concat(items.flat());
+  let [words, itemCount, sizeBytes] = [[...head], 0, 0];
+  for (let index = 0; index < count; index++) {
+    const item = next();
+    const itemBytes = item.reduce((sum, { length }) => sum + length, 0);
+    if (itemCount === ITEMS_PER_COMMAND || (itemCount > 0 && sizeBytes + itemBytes > MAX_PIECE_BYTES)) {
+      yield words;
+      [words, itemCount, sizeBytes] = [[...head], 0, 0];
+    }
+    for (const word of item) words.push(word);
+    itemCount++;
+    sizeBytes += itemBytes;
   }
+  if (itemCount > 0) yield words;
 }

@@ -2,10 +2,11 @@
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
-import type { ValueType } from '../value-type.js';
+import { inGroups, type ValueType } from '../value-type.js';
 import { exactCounter } from './counter.js';
 import { encode, rdbType } from './encode.js';
 import type { EntryCursor } from './entries/cursor.js';
+import { DeletedPendingIds } from './groups/deleted-pending-ids.js';
 import type { Group } from './groups/group.js';
 import { load } from './load.js';
 import type { Producers } from './producers.js';
@@ -43,6 +44,7 @@ export const STREAM: ValueType<Stream> = {
   loaders: Object.fromEntries(RDB_TYPES.map((type) => [type, (value: Value) => load(value, type)])),
   wholeLoaders: {},
   commands,
+  pieces,
 };
 
 function hasBorderElement(value: Value): boolean {
@@ -75,14 +77,19 @@ function textsOf(cursor: EntryCursor): string[] {
   return texts;
 }
 
-function* commands(key: string, value: Value): Iterable<string[]> {
+/** @param deleted ids of deleted entries that are still pending. XCLAIM needs an entry, so they get a temporary one. */
+function* commands(key: string, value: Value, deleted?: DeletedPendingIds): Iterable<string[]> {
   const stream = new Stream(value);
   const { cursor, producers } = stream;
   const lastId = String(stream.lastId);
   // A stream without entries still exists. XSETID sets the rest of its state.
-  if (stream.size === 0) yield ['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y'];
-  for (let has = cursor.first(); has; has = cursor.next())
+  if (stream.size === 0 && deleted?.hasMore !== true)
+    yield ['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y'];
+  for (let has = cursor.first(); has; has = cursor.next()) {
+    for (const id of deleted?.before(cursor.id) ?? []) yield ['XADD', key, id, 'x', 'y'];
     yield ['XADD', key, String(cursor.id)].concat(textsOf(cursor));
+  }
+  for (const id of deleted?.before(null) ?? []) yield ['XADD', key, id, 'x', 'y'];
   const counters = [
     'ENTRIESADDED',
     counterText(stream.entriesAdded),
@@ -92,6 +99,16 @@ function* commands(key: string, value: Value): Iterable<string[]> {
   yield ['XSETID', key, lastId, ...counters];
   for (const group of stream.groups.inOrder()) yield* groupCommands(key, group);
   if (producers?.isInUse === true) yield* producerCommands(key, producers);
+}
+
+function* pieces(key: string, value: Value): Iterable<string[]> {
+  const deleted = new DeletedPendingIds(new Stream(value));
+  yield* commands(key, value, deleted);
+  const { inner } = deleted;
+  let at = 0;
+  yield* inGroups(['XDEL', key], inner.length, () => [inner[at++]]);
+  // XDEL would raise the greatest deleted id.
+  if (deleted.leadingCount > 0) yield ['XTRIM', key, 'MAXLEN', String(value.size)];
 }
 
 function* groupCommands(

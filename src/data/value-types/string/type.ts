@@ -4,7 +4,7 @@ import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { STEP_BYTES, type RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
+import { MAX_PIECE_BYTES, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { int64Of, StringVariant, textOf } from './string.js';
 
 /** Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT. */
@@ -35,6 +35,7 @@ export const STRING: ValueType<Value> = {
   loaders: { [ValueTypeCode.String]: load },
   wholeLoaders: { [ValueTypeCode.String]: loadWhole },
   commands: stringCommands,
+  pieces: (key, value) => stringCommands(key, value, MAX_PIECE_BYTES),
 };
 
 function encode(value: Value, output: RdbOutput): Steps {

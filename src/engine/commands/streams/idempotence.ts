@@ -207,8 +207,8 @@ function xidmprecord(client: Client, request: Request): void {
   if (request.lengthOf(3) === 0) return reply.error('ERR idempotent ID must be non-empty');
   const stream = existingStream(client, request);
   if (stream === null) return;
-  // A rewritten log also has the message ids of entries that were deleted.
-  if (!client.isTrusted && !stream.cursor.find(recordedId))
+  // A rewritten log and a moved stream also have the message ids of entries that were deleted.
+  if (!client.isTrusted && !client.isImportingSlots && !stream.cursor.find(recordedId))
     return reply.error('ERR No such message in stream');
   const { producers } = stream;
   const known = producers?.find(producers.byName.at(request, 2), messageAt(request, 3)) ?? null;

@@ -11,6 +11,7 @@ import type { Connection, ConnectionHandler } from '../../../base/platform/platf
 import { OutputBuffer } from '../../../base/resp/output-buffer.js';
 import { Decoded, RequestDecoder } from '../../../base/resp/request-decoder.js';
 import { NO_REQUEST, type Request } from '../../../base/resp/request.js';
+import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { User } from '../acl/user.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
@@ -295,7 +296,8 @@ export class Client implements ConnectionHandler {
     this.totalBytesIn += chunk.length;
     this.statistics.totalNetInputBytes += chunk.length;
     this.statistics.totalReadsProcessed++;
-    this.decoder.maxBulkBytes = this.server.maxBulkBytes;
+    // The source of a slot move sends stored values, which may exceed the present limits for requests.
+    this.decoder.maxBulkBytes = this.isImportingSlots ? LONGEST_STRING_BYTES : this.server.maxBulkBytes;
     if (this.decoder.unreturnedBytes >= LARGE_REQUEST_BYTES) this.server.clients.largeRequests.onData(this);
     this.decoder.feed(chunk);
     this.server.beginTurn();
@@ -323,7 +325,7 @@ export class Client implements ConnectionHandler {
       this.transaction === null
     ) {
       this.stopReading();
-    } else if (unexecutedBytes > this.server.queryBufferLimitBytes) {
+    } else if (unexecutedBytes > this.server.queryBufferLimitBytes && !this.isImportingSlots) {
       this.server.statistics.queryLimitDisconnections++;
       this.server.log.warning(
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,

@@ -124,6 +124,32 @@ describe('the stream of a slot', () => {
     expectEqual();
   });
 
+  it('sends values as commands if their payloads are too long, while they change', () => {
+    const { call, begin, expectEqual } = pair(SLOT);
+    const add = (from: number, to: number): unknown =>
+      call(
+        'EVAL',
+        `for i = ${from}, ${to} do
+          redis.call('HSET', '{b}hash', i, i) redis.call('SADD', '{b}set', 'm' .. i) redis.call('ZADD', '{b}zset', -i, i)
+          redis.call('LPUSH', '{b}list', i) redis.call('XADD', '{b}stream', '*', 'field', i) redis.call('SETBIT', '{b}bits', 900 * i, 1)
+        end`,
+        1,
+        '{b}',
+      );
+    add(1, 4000);
+    const stream = Object.assign(begin(), { maxArgumentBytes: 1000 });
+    for (let round = 1; stream.slice(); round++) {
+      add(4000 + 20 * round, 4019 + 20 * round);
+      call('HDEL', '{b}hash', round, 4000 - round);
+      call('SREM', '{b}set', `m${round}`);
+      call('ZPOPMIN', '{b}zset');
+      call('RPOP', '{b}list');
+      call('XTRIM', '{b}stream', 'MAXLEN', 3000);
+    }
+    stream.flush();
+    expectEqual();
+  });
+
   it('reads no more keys of a crowded slot than it sends', () => {
     const { call, begin, source } = pair(SLOT);
     call('MSET', ...Array.from({ length: 5000 }, (_, i) => [`{b}${i}`, i]).flat());
