@@ -64,6 +64,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly shardNameAt?: (node: HostAndPort) => string | undefined;
   /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
   readonly isToldMaster?: boolean;
+  /** Only the nodes of one cluster accept the proxy's login, as in a group of `vedette serve`. Their ids then need not identify it. */
+  readonly isLoginExclusive?: boolean;
   /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */
   readonly mayBeDormant?: boolean;
   /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master. */

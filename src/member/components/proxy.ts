@@ -103,6 +103,8 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,
+      // The password derives from the secret of the group whose id the members have reported.
+      isLoginExclusive: true,
       mayBeDormant: owner === 'member' && isSharded(list),
       durableServers: owner === 'front' ? servers : undefined,
       name: MASTER_NAME,

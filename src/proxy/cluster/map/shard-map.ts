@@ -2,7 +2,8 @@
  * Knows the shards of a cluster, and the shard of each slot. It asks one node after the other, and the nodes of a shard without a
  * master more often. A slot keeps its last shard until another one claims it.
  *
- * The map stays with the first cluster that has shown it a slot. A cluster has no id, so it is known by the ids of its nodes.
+ * The map stays with one cluster. A node of `vedette serve` proves that it belongs to the group by accepting the proxy's login. Any other
+ * cluster has no id, so the map stays with the first one that has shown it a slot, and knows it by the ids of its nodes.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import type { NodeView } from '../../../client/cluster-nodes.js';
@@ -181,7 +182,7 @@ export class ShardMap {
       if (isError(answer)) return callback(reasonOf(answer));
       const isSame = answer.some(({ id, flags }) => id === view.id && flags.has('myself'));
       if (!isSame) this.poll.reconnect(address);
-      callback(isSame && this.isOwnCluster(answer) ? null : 'another node has this address now');
+      callback(isSame && this.isUsable(answer) ? null : 'another node has this address now');
     });
   }
 
@@ -212,8 +213,14 @@ export class ShardMap {
 
   private get addresses(): HostAndPort[] {
     const known = [...this.nodes.values()].map(({ address }) => address);
-    if (this.available.length > 0 && known.length > 0) return known;
+    // The members keep the seeds current, also when the known nodes are gone.
+    const needsSeeds = this.isLoginExclusive && this.troubled.length > 0;
+    if (this.available.length > 0 && known.length > 0 && !needsSeeds) return known;
     return [...known, ...this.seeds.filter((seed) => !known.some((each) => sameAddress(each, seed)))];
+  }
+
+  private get isLoginExclusive(): boolean {
+    return this.context.settings.isLoginExclusive === true;
   }
 
   private get nowMs(): number {
@@ -288,7 +295,12 @@ export class ShardMap {
     const isAlone = members.length === 1 && myself?.slots.length === 0;
     this.problem = 'The slot has no owner.';
     if (isAlone || myself === undefined) return;
-    if (!this.isOwnCluster(members)) return this.onOtherCluster(source, myself, members);
+    if (!this.isUsable(members)) {
+      if (!this.isLoginExclusive) this.onOtherCluster(source, myself, members);
+      return;
+    }
+    // The epochs of replaced nodes must not outrank the claims of their successors.
+    if (this.isLoginExclusive && !this.hasMostNodes(members)) this.claims = new SlotMap();
     this.strangers.delete(formatAddress(source));
     this.answeredAtMs = this.nowMs;
     const answer = members
@@ -320,11 +332,18 @@ export class ShardMap {
   }
 
   /** One known id proves nothing, because a node keeps its id when it is removed and joins another cluster. */
-  private isOwnCluster(views: readonly NodeView[]): boolean {
-    const { nodes } = this;
-    const knownCount = views.filter(({ id }) => nodes.has(id)).length;
-    if (this.version === 0 || 2 * knownCount >= nodes.size) return true;
-    return 2 * knownCount >= views.length && this.nowMs - this.answeredAtMs >= SHRINKING_MS;
+  private isUsable(views: readonly NodeView[]): boolean {
+    if (this.version === 0 || this.hasMostNodes(views)) return true;
+    const isOwnCluster = this.isLoginExclusive || 2 * this.knownCountIn(views) >= views.length;
+    return isOwnCluster && this.nowMs - this.answeredAtMs >= SHRINKING_MS;
+  }
+
+  private hasMostNodes(views: readonly NodeView[]): boolean {
+    return 2 * this.knownCountIn(views) >= this.nodes.size;
+  }
+
+  private knownCountIn(views: readonly NodeView[]): number {
+    return views.filter(({ id }) => this.nodes.has(id)).length;
   }
 
   private onOtherCluster(source: HostAndPort, myself: NodeView, views: readonly NodeView[]): void {
