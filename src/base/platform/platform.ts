@@ -242,6 +242,14 @@ export interface FileStatus {
   readonly isExecutable: boolean;
 }
 
+/** Unix milliseconds by the clock of the file system. */
+export interface FileTimes {
+  /** The last write. A program that copies a file can set it to that of the original. */
+  readonly modifiedMs: number;
+  /** The last change of content, owner, mode or name. No program can set it. */
+  readonly changedMs: number;
+}
+
 export interface FileIdentity {
   /** The same after a rename or a reboot, and another one for a copy. */
   readonly id: string;
@@ -354,6 +362,8 @@ export interface Disk {
   versionSync(path: string): string | null;
   /** Of a file or a folder. Null if there is none. */
   identitySync(path: string): FileIdentity | null;
+  /** Null if there is no such file. A disk without a clock lacks this method. */
+  timesSync?(path: string): FileTimes | null;
   isWritableSync(path: string): boolean;
   /** Absolute form of a path, relative to the working directory. */
   absolutePath(path: string): string;

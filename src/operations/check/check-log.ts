@@ -105,7 +105,7 @@ export class LogCheck {
 
   private async checkWatermark(path: string, manifest: Manifest): Promise<void> {
     const loss = new WatermarkFile(this.platform.disk, () => path).findLoss(manifest);
-    if (loss === null || loss.isAccepted) return;
+    if (loss === null || loss.isAccepted || loss.isRestoredCopy) return;
     this.print(textFromBytes(loss.text));
     if (this.options.acceptsEdits !== true) {
       if (loss.isGap) this.fail('Later files depend on these writes. Restore them, or use --accept-edits.');

@@ -21,10 +21,16 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     const loss = directory.watermark.findLoss(directory.manifest);
     if (loss === null) return null;
     const isOnlyCopy = values['min-replicas-to-acknowledge'] === 0 && server.role === 'master';
-    if (isOnlyCopy ? !loss.isAccepted : loss.isGap) return loss.text;
+    if (isOnlyCopy ? !loss.isAccepted && !loss.isRestoredCopy : loss.isGap) return loss.text;
     // The watermark goes last, so that a crash in between does not erase the evidence.
     new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
     disk.unlinkSync(directory.watermark.path);
+    if (isOnlyCopy && loss.isRestoredCopy) {
+      server.log.warning(
+        'The AOF is a restored copy of a running server. It lacks the writes after the time of that copy.',
+      );
+      return null;
+    }
     const result = isOnlyCopy
       ? 'An operator has accepted that'
       : "This server's data are treated as incomplete until it has caught up";

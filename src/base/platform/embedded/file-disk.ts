@@ -3,7 +3,15 @@
  * callbacks wait while it is stopped, and its files are closed when it ends. Bytes that it has written stay, as after a
  * real crash.
  */
-import type { Disk, FileHandle, FileIdentity, FileStatus, NewContent, OpenMode } from '../platform.js';
+import type {
+  Disk,
+  FileHandle,
+  FileIdentity,
+  FileStatus,
+  FileTimes,
+  NewContent,
+  OpenMode,
+} from '../platform.js';
 
 /** The parts of the process that the disk needs. */
 export interface FileDiskOwner {
@@ -110,6 +118,10 @@ export class FileDisk implements Disk {
 
   identitySync(path: string): FileIdentity | null {
     return this.machine.identitySync(this.absolutePath(path));
+  }
+
+  timesSync(path: string): FileTimes | null {
+    return this.machine.timesSync?.(this.absolutePath(path)) ?? null;
   }
 
   isWritableSync(path: string): boolean {

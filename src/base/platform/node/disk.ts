@@ -27,6 +27,7 @@ import type {
   FileHandle,
   FileIdentity,
   FileStatus,
+  FileTimes,
   NewContent,
   OpenMode,
   Randomness,
@@ -189,6 +190,11 @@ export class NodeDisk implements Disk {
 
   identitySync(path: string): FileIdentity | null {
     return fileIdentity(path);
+  }
+
+  timesSync(path: string): FileTimes | null {
+    const status = statusOf(path);
+    return status === undefined ? null : { modifiedMs: status.mtimeMs, changedMs: status.ctimeMs };
   }
 
   isWritableSync(path: string): boolean {

@@ -22,7 +22,7 @@ export class WatermarkRecorder {
   /** Set by replication. Returns null unless this server leads a durable group. */
   readAcknowledged: () => AcknowledgedWrite | null = () => null;
   acknowledged: AcknowledgedWrite | null = null;
-  private base: Pick<Watermark, 'baseSequence' | 'baseBytes'> = { baseSequence: 0 };
+  private base: Pick<Watermark, 'baseSequence' | 'baseBytes' | 'baseTimes'> = { baseSequence: 0 };
   private increments: Watermark['increments'] = [];
   /** The increment that is being appended to. */
   private current: OpenIncrement | null = null;
@@ -92,7 +92,12 @@ export class WatermarkRecorder {
     });
     if (base?.sequence !== this.base.baseSequence) {
       const baseBytes = base === null || base.name.endsWith('.rdb') ? null : directory.sizeOf(base.name);
-      this.base = { baseSequence: base?.sequence ?? 0, baseBytes: baseBytes ?? undefined };
+      const baseTimes = base && this.server.platform.disk.timesSync?.(directory.pathOf(base.name));
+      this.base = {
+        baseSequence: base?.sequence ?? 0,
+        baseBytes: baseBytes ?? undefined,
+        baseTimes: baseTimes ?? undefined,
+      };
     }
     directory.watermark.write({ increments: this.increments, acknowledged, ...this.base });
   }

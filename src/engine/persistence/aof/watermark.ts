@@ -8,7 +8,7 @@
 import { dirname } from 'node:path';
 import * as v from 'valibot';
 import { count, parseJson, type Shaped } from '../../../base/platform/json-shapes.js';
-import type { Disk, FileHandle } from '../../../base/platform/platform.js';
+import type { Disk, FileHandle, FileTimes } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from './checksum.js';
 import { isEmptyManifest, type LogFile, type Manifest } from './manifest.js';
@@ -18,6 +18,9 @@ const LOST_WRITES = 'The AOF has lost synced writes';
 const watermarkShape = v.object({
   /** The identity of the directory. In a copy of a running server's files the watermark may be newer than the log. */
   directory: v.string(),
+  /** The identity of this file, and the times of the base. They expose a copy that is put back into the same directory. */
+  file: v.optional(v.string()),
+  baseTimes: v.optional(v.object({ modifiedMs: v.number(), changedMs: v.number() })),
   baseSequence: count,
   /** Only for a base of commands. A snapshot shows by itself whether it is complete. */
   baseBytes: v.optional(count),
@@ -36,10 +39,13 @@ export interface LostWrites {
   /** Later increments have writes, so the log is not even an earlier state of the dataset. */
   readonly isGap: boolean;
   readonly isAccepted: boolean;
+  /** The files were restored from a copy of a running server, which took the watermark later than the log. Never with a gap. */
+  readonly isRestoredCopy: boolean;
 }
 
 export class WatermarkFile {
-  private open: { readonly handle: FileHandle; readonly directory: string } | null = null;
+  private open: { readonly handle: FileHandle; readonly directory: string; readonly file: string } | null =
+    null;
 
   constructor(
     private readonly disk: Disk,
@@ -50,7 +56,7 @@ export class WatermarkFile {
     return `${this.manifestPath().replace(/\.manifest$/, '')}.watermark`;
   }
 
-  /** Null if the file is missing, torn or copied. @throws the system's error */
+  /** Null if the file is missing, torn or from another directory. @throws the system's error */
   read(): Watermark | null {
     const { disk, path } = this;
     if (disk.statusSync(path) === null) return null;
@@ -60,10 +66,14 @@ export class WatermarkFile {
   }
 
   /** @throws the system's error */
-  write(watermark: Omit<Watermark, 'directory'>): void {
-    this.open ??= { directory: this.directoryId, handle: this.disk.openSync(this.path, 'write') };
-    const { handle, directory } = this.open;
-    const json = JSON.stringify({ directory, ...watermark });
+  write(watermark: Omit<Watermark, 'directory' | 'file'>): void {
+    this.open ??= {
+      directory: this.directoryId,
+      handle: this.disk.openSync(this.path, 'write'),
+      file: this.fileId,
+    };
+    const { handle, directory, file } = this.open;
+    const json = JSON.stringify({ directory, file, ...watermark });
     handle.seek(0);
     handle.writeSync(Buffer.from(`${json}\n${checksumOf(json)}\n`, 'latin1'));
   }
@@ -92,12 +102,12 @@ export class WatermarkFile {
   findLoss(manifest: Manifest): LostWrites | null {
     const watermark = this.read();
     if (watermark === null || isEmptyManifest(manifest)) return null;
-    const sizeOf = (name: string): number =>
-      this.disk.statusSync(`${dirname(this.path)}/${textFromBytes(name)}`)?.sizeBytes ?? Infinity;
+    const sizeOf = (name: string): number => this.disk.statusSync(this.pathOf(name))?.sizeBytes ?? Infinity;
     const loss = (detail: string, isGap: boolean): LostWrites => ({
       text: `${LOST_WRITES}: ${detail}`,
       isGap,
       isAccepted: watermark.isLossAccepted === true,
+      isRestoredCopy: !isGap && this.isRestored(watermark, manifest),
     });
     const files = manifest.increments.map(({ name, sequence }) => ({
       name,
@@ -131,6 +141,28 @@ export class WatermarkFile {
     const syncedBytes = watermark?.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
     if (validBytes >= syncedBytes || watermark?.isLossAccepted === true) return null;
     return `${LOST_WRITES}: only ${validBytes} of at least ${syncedBytes} bytes of the append only file ${name} are valid`;
+  }
+
+  /** A restore makes new files, or overwrites all of them. Only the latter changes a base, which a server never writes again. */
+  private isRestored({ file, baseSequence, baseTimes }: Watermark, { base, increments }: Manifest): boolean {
+    if (file !== undefined && file !== this.fileId) return true;
+    if (baseTimes === undefined || base?.sequence !== baseSequence) return false;
+    const timesOf = (path: string): FileTimes | null => this.disk.timesSync?.(path) ?? null;
+    const [present, own] = [timesOf(this.pathOf(base.name)), timesOf(this.path)];
+    if (present === null || own === null || present.changedMs === baseTimes.changedMs) return false;
+    if (present.modifiedMs !== baseTimes.modifiedMs) return true;
+    // A copy that keeps the times looks like a change of the owner. But a log that was truncated is younger than its watermark.
+    return increments.every(
+      ({ name }) => (timesOf(this.pathOf(name))?.modifiedMs ?? Infinity) <= own.modifiedMs,
+    );
+  }
+
+  private pathOf(name: string): string {
+    return `${dirname(this.path)}/${textFromBytes(name)}`;
+  }
+
+  private get fileId(): string {
+    return this.disk.identitySync(this.path)?.id ?? '';
   }
 
   private get directoryId(): string {

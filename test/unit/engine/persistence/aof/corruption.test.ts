@@ -152,3 +152,16 @@ test.each([
   single.edit(`${FILES}.${ending}`, change);
   expect(single.restarted()).toContain('lost synced writes');
 });
+
+test('a copy of a running server loads when its files replace those of the same directory', async () => {
+  const single = new Single();
+  const copied = single.disk.text(INCREMENT)!;
+  single.call('a', 'DEL', 'account');
+  single.advance(2100);
+  single.edit(INCREMENT, () => copied);
+  expect(single.restarted()).toContain('lost synced writes');
+  const watermark = single.disk.text(`${FILES}.watermark`)!;
+  single.disk.unlink(`${FILES}.watermark`);
+  single.disk.put(`${FILES}.watermark`, watermark);
+  expect([await single.check(), single.restarted()]).toEqual([true, INTACT]);
+});
