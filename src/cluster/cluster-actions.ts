@@ -47,6 +47,8 @@ export interface ClusterActions {
   /** Removes a node, and ignores gossip about it for a minute. */
   forget(node: KnownNode): void;
   isForgotten(id: string): boolean;
+  /** Whether this node may give up the data of its shard now. If not, it is saving them to a file. */
+  mayLeaveShard(): boolean;
   /** Makes this node a replica of another one. */
   replicate(master: KnownNode): void;
   /**

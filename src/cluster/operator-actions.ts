@@ -122,6 +122,10 @@ export class OperatorActions implements ClusterActions {
     return this.parts.forgottenNodes.has(toNodeId(id));
   }
 
+  mayLeaveShard(): boolean {
+    return this.parts.role.mayLeaveShard();
+  }
+
   replicate(master: KnownNode): void {
     this.parts.role.follow(master);
     this.parts.role.synchroniseAgain();

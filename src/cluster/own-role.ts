@@ -142,6 +142,10 @@ export class OwnRole {
     manualFailover.reset();
   }
 
+  mayLeaveShard(): boolean {
+    return this.parts.replication.mayLeaveShard();
+  }
+
   /** Makes this node a master that belongs to no shard of the cluster, for CLUSTER RESET. */
   leaveShard(): void {
     const { context, replication, lineage } = this.parts;

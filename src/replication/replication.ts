@@ -208,6 +208,11 @@ export class Replication {
     return this.ownRole.rewind;
   }
 
+  /** Whether this cluster node may give up the data of its shard now. If not, it is saving them to a file. */
+  mayLeaveShard(): boolean {
+    return this.ownRole.lastCopy.allowsLeaving(this.role?.link.isUp === true);
+  }
+
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
   get streamPosition(): StreamPosition | null {
     return this.ownRole.streamPosition;

@@ -15,6 +15,7 @@ import { FormerClients } from './group/former-clients.js';
 import { groupIntroduction } from './group/introduction.js';
 import type { History } from './history.js';
 import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './identity.js';
+import { LastCopyGuard } from './last-copy/last-copy-guard.js';
 import type { Replicas } from './master/replicas.js';
 import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/load-method.js';
@@ -72,6 +73,7 @@ export class ServerRole {
   readonly effects: RoleEffects;
   readonly formerClients: FormerClients;
   readonly rewind: Rewind;
+  readonly lastCopy: LastCopyGuard;
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
   private isPartlyApplied = false;
@@ -90,6 +92,14 @@ export class ServerRole {
       takePosition: (position) => this.takePosition(position),
       onIdle: () => (this.awaitsPromotion ? this.promote() : this.replicaRole?.link.retryNow()),
       ...loadContext,
+    });
+    this.lastCopy = new LastCopyGuard({
+      server,
+      persistence,
+      isDurable: () => context.group().isEnabled,
+      term: () => history.term,
+      unloadedPlace: () => this.rewind.unloadedPlace,
+      onIdle: () => this.replicaRole?.link.retryNow(),
     });
     server.config.follow(['propagation-error-behavior'], () => this.replicaRole?.onErrorBehaviorChanged());
   }
@@ -319,6 +329,7 @@ export class ServerRole {
   /** The present dataset counts as whole from now on. */
   private acceptDataset(): void {
     this.isPartlyApplied = false;
+    this.lastCopy.onDatasetReplaced();
     this.context.persistence.datasetLoss.end();
   }
 
@@ -361,6 +372,11 @@ export class ServerRole {
         replicas,
         beginLoad: this.beginLoad,
         rewind: this.rewind,
+        lastCopy: this.lastCopy,
+        masterTerm: () => {
+          const record = group().machine.follower.master?.record ?? null;
+          return record === null ? undefined : storedTerm(record);
+        },
         spoolDisk: {
           platform: this.context.server.platform,
           createFile: () => this.context.persistence.temporaries.create('stream'),

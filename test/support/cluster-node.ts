@@ -75,6 +75,10 @@ class RecordedActions implements ClusterActions {
     return this.forgotten.has(id);
   }
 
+  mayLeaveShard(): boolean {
+    return true;
+  }
+
   replicate(master: KnownNode): void {
     this.asked.push(`replicate ${master.id}`);
   }

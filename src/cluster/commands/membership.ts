@@ -18,6 +18,8 @@ import {
   type ClusterSubcommand,
 } from './subcommand.js';
 
+const SAVING_DATA = 'TRYAGAIN This node may have the last copy of its keys, and first saves them to a file';
+
 export const membershipSubcommands: readonly ClusterSubcommand[] = [
   subcommand(
     {
@@ -136,6 +138,8 @@ function replicate(client: Client, args: readonly string[], context: SubcommandC
     reply.error('ERR I can only replicate a master, not a replica.');
   } else if (myself.isMaster && hasSomethingToLose) {
     reply.error('ERR To set a master the node must be empty and without assigned slots.');
+  } else if (master.shardId !== myself.shardId && !mayLeaveShard(server, actions)) {
+    reply.error(SAVING_DATA);
   } else {
     actions.replicate(master);
     reply.ok();
@@ -193,9 +197,15 @@ function reset(client: Client, args: readonly string[], { actions, server }: Sub
     reply.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
     return;
   }
+  if (!mayLeaveShard(server, actions)) return reply.error(SAVING_DATA);
   if (!myself.isMaster) dropDataset(server);
   actions.reset(isHard);
   reply.ok();
+}
+
+/** A member sends these commands by itself, and repeats them. An operator's command is evidence enough. */
+function mayLeaveShard({ administration }: Server, actions: ClusterActions): boolean {
+  return administration === null || actions.mayLeaveShard();
 }
 
 /** A replica deletes its dataset, because the data belongs to its former master. */

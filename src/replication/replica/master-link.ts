@@ -44,6 +44,10 @@ export interface LinkOwner {
   readonly spoolDisk: SpoolDisk;
   readonly member: AcknowledgingMember;
   readonly rewind: Pick<Rewind, 'holdsLink' | 'hidesDataset' | 'onAttemptFailed'>;
+  /** The dataset is being saved before a snapshot may replace it. */
+  readonly isSavingDataset: boolean;
+  /** Whether the snapshot that the master has announced may replace the dataset now. */
+  mayReplaceDataset(position: AnnouncedPosition): boolean;
   /** The options for the next handshake. `localHost` is this server's address in the connection. */
   handshakeOptions(localHost: string): HandshakeOptions;
   /**
@@ -298,7 +302,7 @@ export class MasterLink {
   private connect(): void {
     const { server } = this;
     // The end of that work calls `retryNow`.
-    if (this.owner.rewind.holdsLink) return;
+    if (this.owner.rewind.holdsLink || this.owner.isSavingDataset) return;
     this.lastIoMs = server.steadyClock.nowMs();
     this.detour = this.nextDetour;
     this.nextDetour = null;
@@ -448,6 +452,7 @@ export class MasterLink {
   }
 
   private beginTransfer(connection: Connection, position: AnnouncedPosition, isInterleaved: boolean): void {
+    if (!this.owner.mayReplaceDataset(position)) return this.disconnect(null);
     const transfer = new SnapshotTransfer(connection, position, isInterleaved, this.owner.spoolDisk, {
       beginLoad: (frame, listener) => this.owner.beginLoad(frame, position, listener),
       onLoaded: (result) => this.finishTransfer(transfer, result),

@@ -23,6 +23,7 @@ import {
 } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
+import type { LastCopyGuard } from '../last-copy/last-copy-guard.js';
 import type { Rewind } from '../rewind/rewind.js';
 import type { AcknowledgingMember } from './acknowledger.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
@@ -55,6 +56,9 @@ export interface ReplicaRoleContext {
   readonly beginLoad: BeginSnapshotLoad;
   readonly spoolDisk: SpoolDisk;
   readonly rewind: Rewind;
+  readonly lastCopy: LastCopyGuard;
+  /** The stored term of the master that has introduced itself last, if it is in a durable group. */
+  readonly masterTerm: () => string | undefined;
   /** This server was the master until FAILOVER, and asks its new master to promote itself. */
   readonly isHandingOver: () => boolean;
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
@@ -100,6 +104,15 @@ export class ReplicaRole implements LinkOwner {
 
   get rewind(): Rewind {
     return this.context.rewind;
+  }
+
+  get isSavingDataset(): boolean {
+    return this.context.lastCopy.holdsLink;
+  }
+
+  mayReplaceDataset(position: AnnouncedPosition): boolean {
+    const { lastCopy, masterTerm } = this.context;
+    return lastCopy.allowsReplacement({ ...position, term: this.link.catchUpSource?.term ?? masterTerm() });
   }
 
   /** From where the next role can resume the stream; null if it cannot. */

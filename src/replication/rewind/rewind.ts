@@ -32,6 +32,7 @@ export class Rewind {
   readonly listeners: (() => void)[] = [];
   /** The last search, and the term of the master for which it was made. */
   private last: { readonly term: string; readonly mustWait: boolean } | null = null;
+  private placeAtStart: StreamPosition | null = null;
 
   constructor(private readonly context: RewindContext) {}
 
@@ -44,6 +45,11 @@ export class Rewind {
     return this.stage !== 'idle' && this.stage !== 'searching';
   }
 
+  /** The last position of the log, while the server runs without having loaded it. */
+  get unloadedPlace(): StreamPosition | null {
+    return this.stage === 'unloaded' ? this.placeAtStart : null;
+  }
+
   /** @param done gets false if the log is not to be loaded */
   beforeLoad(done: (loads: boolean) => void): void {
     const { server, persistence } = this.context;
@@ -51,9 +57,10 @@ export class Rewind {
       server,
       persistence,
       () => this.announce(),
-      (loads) => {
-        if (!loads) this.stage = 'unloaded';
-        done(loads);
+      (unloaded) => {
+        if (unloaded !== null) this.stage = 'unloaded';
+        this.placeAtStart = unloaded;
+        done(unloaded === null);
       },
     ).run();
   }

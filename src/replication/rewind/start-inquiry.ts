@@ -10,9 +10,11 @@ import { QUICK_POLL_MS, SKEW_MS, STALL_MS } from '../../failover/durable/times.j
 import type { LogDirectory } from '../../engine/persistence/aof/log-directory.js';
 import { ManifestError } from '../../engine/persistence/aof/manifest.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import type { Server } from '../../engine/server/server.js';
 import { GroupFile, GroupFileError } from '../group/group-file.js';
+import { coverageOf } from '../last-copy/coverage.js';
 import { openPeerLink } from '../peer-link.js';
 import { NOT_LEADING } from './master-offer.js';
 import { describeCut, findWayBack, type Cut } from './way-back.js';
@@ -32,7 +34,8 @@ export class StartInquiry {
     private readonly server: Server,
     private readonly persistence: Persistence,
     private readonly beforeCut: () => void,
-    private readonly done: (loads: boolean) => void,
+    /** @param unloaded the last position of a log that is not to be loaded */
+    private readonly done: (unloaded: StreamPosition | null) => void,
   ) {
     const { disk } = server.platform;
     this.directory = persistence.aof.directory;
@@ -41,7 +44,7 @@ export class StartInquiry {
 
   run(): void {
     const saved = this.readFiles();
-    if (saved === null || this.othersOf(saved).length === 0) return this.done(true);
+    if (saved === null || this.othersOf(saved).length === 0) return this.done(null);
     this.endMs = this.nowMs + Math.min(STALL_MS, this.logBytes / BYTES_PER_WAITED_MS);
     this.persistence.loading.begin(0, false);
     this.ask(saved);
@@ -132,9 +135,13 @@ export class StartInquiry {
         return this.askAgain(saved);
       }
       // An unloaded copy is recovering. That delays no election if the copy does not count.
-      const isUseless = way.kind === 'unshared' && offer.fields.isAway && server.role === 'replica';
+      const isUseless =
+        way.kind === 'unshared' &&
+        offer.fields.isAway &&
+        server.role === 'replica' &&
+        coverageOf(way.latest, { term: offer.storedTerm }) === 'covered';
       if (isUseless) server.log.notice(`The AOF is not loaded, because ${way.reason}.`);
-      this.finish(!isUseless);
+      this.finish(isUseless ? way.latest : null);
     });
   }
 
@@ -149,10 +156,10 @@ export class StartInquiry {
     this.saveClaim(saved, offer, cut, (problem) => (problem === null ? cut.tail.cutOff(end) : end(problem)));
   }
 
-  private finish(loads = true): void {
+  private finish(unloaded: StreamPosition | null = null): void {
     this.server.beginTurn();
     this.persistence.loading.end();
-    this.done(loads);
+    this.done(unloaded);
   }
 
   private get logBytes(): number {

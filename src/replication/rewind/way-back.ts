@@ -25,8 +25,9 @@ export type WayBack =
   | { readonly kind: 'needless' }
   /** The master is about to allow the cut. */
   | { readonly kind: 'wait' }
-  /** `unshared`: the master can continue from no position of the log. */
-  | { readonly kind: 'unshared' | 'barred'; readonly reason: string };
+  /** The master can continue from no position of the log. */
+  | { readonly kind: 'unshared'; readonly reason: string; readonly latest: StreamPosition }
+  | { readonly kind: 'barred'; readonly reason: string };
 
 export function findWayBack(
   server: Server,
@@ -44,7 +45,11 @@ export function findWayBack(
     const { found: point, latest, hasLaterCommands: changesData, isComplete } = search;
     if (problem !== null || latest === null) return bar(problem ?? 'the AOF has no replication position');
     if (point === null)
-      return done({ kind: 'unshared', reason: 'the master cannot continue from any position of this AOF' });
+      return done({
+        kind: 'unshared',
+        reason: 'the master cannot continue from any position of this AOF',
+        latest,
+      });
     const { position } = point;
     if ((position === latest && !changesData) || !offer.supersedes(offer.placeOf(latest).term))
       return done({ kind: 'needless' });
