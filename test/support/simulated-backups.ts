@@ -6,8 +6,9 @@ import { openArchive } from '../../src/operations/backup/format/catalog.js';
 import { joined, type Place } from '../../src/operations/backup/place.js';
 import { archiveSource } from '../../src/operations/backup/restoring/archive-source.js';
 import { walk } from '../../src/operations/backup/restoring/dataset.js';
-import type { RestoreRequest } from '../../src/operations/backup/restoring/request.js';
+import type { RestoreObserver, RestoreRequest } from '../../src/operations/backup/restoring/request.js';
 import { ServerRestore } from '../../src/operations/backup/restoring/server-restore.js';
+import { SlotRestore } from '../../src/operations/backup/restoring/slot-restore.js';
 import { findMasters, type Masters, type Source } from '../../src/operations/backup/taking/masters.js';
 import { takeBackup } from '../../src/operations/backup/taking/take-backup.js';
 import type { RawEntry } from '../../src/engine/persistence/rdb/entry-scanner.js';
@@ -123,12 +124,20 @@ export class SimulatedBackups {
     const onWarning = (text: string) => void this.warnings.push(text);
     const source = archiveSource(this.machine, this.place, onWarning, true);
     const logins = target.login && { serverCredentials: target.login, sentinelCredentials: target.login };
-    const restore = new ServerRestore(
-      this.machine,
-      { ...target, serverCredentials: {}, sentinelCredentials: {}, ...logins, name: null, timeoutMs: 1000 },
-      { source, untilMs: null, pattern: null, replaces: true, isDryRun: false, ...request },
-      { onProgress: (_done, total) => total !== null && onSent(), onWarning },
-    );
+    const servers = {
+      ...target,
+      serverCredentials: {},
+      sentinelCredentials: {},
+      ...logins,
+      name: null,
+      timeoutMs: 1000,
+    };
+    const whole = { source, untilMs: null, pattern: null, replaces: true, isDryRun: false, ...request };
+    const observer: RestoreObserver = { onProgress: (_done, total) => total !== null && onSent(), onWarning };
+    const restore =
+      request.slots === undefined
+        ? new ServerRestore(this.machine, servers, whole, observer)
+        : new SlotRestore(this.machine, servers, request.slots, whole, observer);
     return this.finish(restore.run().finally(() => source.close?.()));
   }
 

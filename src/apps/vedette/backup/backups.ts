@@ -120,6 +120,10 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
         ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),
       )
       .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
+    ...overview.lostShards.map(({ lastMs }) => ({
+      atMs: lastMs,
+      text: colors.red(`the history of a shard ends; before it: --until ${formatMoment(lastMs)}`),
+    })),
     ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
     ...overview.restores.map((mark) => ({ atMs: mark.atMs, text: colors.red(restoreText(mark)) })),
   ];
@@ -145,7 +149,7 @@ function restoreText({ isEnd, beforeMs }: Restore): string {
   return `a restore begins; restore points are incomplete until it ends${before}`;
 }
 
-function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBytes }: Overview) {
+function jsonOf({ windows, gaps, marks, restores, lostShards, snapshots, manifests, streamBytes }: Overview) {
   const emptyIds = suddenlyEmpty(manifests).map(({ id }) => id);
   const incompleteIds = manifests.filter(isMidRestore).map(({ id }) => id);
   const withTexts = <Span extends Window>(span: Span) => ({
@@ -164,6 +168,7 @@ function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBy
       before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
     restores: restores.map(({ atMs, isEnd }) => ({ at: formatMoment(atMs), atMs, isEnd })),
+    lostShards: lostShards.map(({ lastMs }) => ({ before: formatMoment(lastMs), beforeMs: lastMs })),
     snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys, recipients }) => ({
       id,
       name,

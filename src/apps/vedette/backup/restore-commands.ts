@@ -2,10 +2,12 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
+import type { SlotMask } from '../../../client/slot-owners.js';
 import { Screen } from '../screen.js';
 import { identityOption } from './key-flags.js';
 import { parseMoment } from './moments.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
+import { parseSlots } from './slot-ranges.js';
 
 export interface ListingFlags {
   readonly verify?: true;
@@ -19,6 +21,7 @@ export interface RestoreFlags extends ServerFlags {
   readonly until?: number;
   readonly toFile?: string;
   readonly match?: string;
+  readonly slots?: SlotMask;
   readonly replace?: true;
   readonly replaceUsers?: true;
   readonly dataOnly?: true;
@@ -60,10 +63,16 @@ export function addRestoreCommands(
     )
     .addOption(identityOption())
     .option('--match <pattern>', 'restore only the keys that match this pattern')
+    .option(
+      '--slots <ranges>',
+      'restore only the missing keys of these slots, such as 0-99,8192-16383',
+      parseSlots,
+    )
     .option('--replace', "delete the target's data first")
     .addOption(
       new Option('--replace-users', "replace a group's own users and settings").conflicts([
         'match',
+        'slots',
         'toFile',
         'dataOnly',
       ]),

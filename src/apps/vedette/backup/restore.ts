@@ -17,6 +17,7 @@ import type {
   RestoreResult,
 } from '../../../operations/backup/restoring/request.js';
 import { ServerRestore } from '../../../operations/backup/restoring/server-restore.js';
+import { SlotRestore } from '../../../operations/backup/restoring/slot-restore.js';
 import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
@@ -43,7 +44,7 @@ export async function restore(
     command.error('error: --to-file needs a file, and cannot write to standard output');
   const startMs = platform.clock.monotonicMs();
   const observer = observerFor(platform, screen);
-  let intoServers: ServerRestore | null = null;
+  let intoServers: ServerRestore | SlotRestore | null = null;
   let source: Source | null = null;
   try {
     const pattern = flags.match === undefined ? null : bytesFromText(flags.match);
@@ -52,6 +53,7 @@ export async function restore(
       source,
       untilMs: flags.until ?? null,
       pattern,
+      slots: flags.slots,
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
       allowsIncomplete: flags.allowIncomplete ?? false,
@@ -61,7 +63,10 @@ export async function restore(
     let result: RestoreResult;
     if (flags.toFile === undefined) {
       const { machine, servers } = await serversFrom(platform, flags, command);
-      intoServers = new ServerRestore(machine, servers, request, observer);
+      intoServers =
+        flags.slots === undefined
+          ? new ServerRestore(machine, servers, request, observer)
+          : new SlotRestore(machine, servers, flags.slots, request, observer);
       result = await intoServers.run();
     } else result = await restoreToFile(withStorage(platform), flags.toFile, request, observer);
     screen.footer('');
@@ -145,13 +150,14 @@ function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {
 }
 
 function print(screen: Screen, result: RestoreResult, isDryRun: boolean, durationMs: number): void {
-  const { contents, targets, replacedKeys, timeMs } = result;
-  const { keys, expiredKeys, sizeBytes } = contents;
+  const { contents, targets, replacedKeys, keptKeys, timeMs } = result;
+  const { expiredKeys, sizeBytes } = contents;
+  const keys = contents.keys - (keptKeys ?? 0);
   const time = timeMs === null ? null : formatMoment(timeMs);
   const databases = [...contents.databases].sort((a, b) => a - b);
   const libraries = contents.functions.size;
   if (screen.isJson) {
-    const amounts = { keys, expiredKeys, replacedKeys, databases, libraries, sizeBytes };
+    const amounts = { keys, expiredKeys, replacedKeys, keptKeys, databases, libraries, sizeBytes };
     return screen.json({
       ok: true,
       dryRun: isDryRun,
@@ -164,14 +170,15 @@ function print(screen: Screen, result: RestoreResult, isDryRun: boolean, duratio
     });
   }
   const duration = isDryRun ? '' : ` in ${formatDuration(durationMs)}`;
-  screen.line(
-    `${isDryRun ? 'Would restore' : 'Restored'} ${counted(keys, 'key')} (${formatBytes(sizeBytes)})${duration}`,
-  );
+  const amount = keys < contents.keys ? `${keys} of ${counted(contents.keys, 'key')}` : counted(keys, 'key');
+  screen.line(`${isDryRun ? 'Would restore' : 'Restored'} ${amount} (${formatBytes(sizeBytes)})${duration}`);
   if (time !== null) screen.field('as of', time);
   screen.field('into', listed(targets, 6));
   if (databases.some((index) => index > 0)) screen.field('databases', databases.join(', '));
   if (libraries > 0) screen.field('functions', libraries === 1 ? '1 library' : `${libraries} libraries`);
   if (expiredKeys > 0) screen.field('skipped', `${counted(expiredKeys, 'key')} already expired`);
+  if (keptKeys !== undefined && keptKeys > 0)
+    screen.field(isDryRun ? 'keeps' : 'kept', `${counted(keptKeys, 'key')} that the target already had`);
   if (replacedKeys > 0)
     screen.field(isDryRun ? 'deletes' : 'deleted', `${counted(replacedKeys, 'key')} of the target`);
   if (result.isRepeated) screen.field('repeats', 'a restore that was interrupted');

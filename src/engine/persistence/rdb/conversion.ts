@@ -10,16 +10,17 @@ import {
   VALKEY_VERSION,
 } from '../../../data/rdb/dialect.js';
 import { corrupt } from '../../../data/rdb/errors.js';
-import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../../data/rdb/format.js';
+import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../../data/rdb/input.js';
 import { SHORTEST_BORDER_BYTES } from '../../../data/rdb/listpack-size.js';
-import { extensionOf, typeOf } from '../../../data/value-types/index.js';
+import { extensionOf, piecesOf, typeOf } from '../../../data/value-types/index.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
+import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { RawEntry } from './entry-scanner.js';
 
 /** A server answers nobody while it decodes a payload. A larger value is sent as commands. */
 const LARGEST_PAYLOAD_BYTES = 16 * 1024 * 1024;
-/** Commands lose the times of consumers and the pending ids of deleted entries. Servers accept arguments of 512 MB. */
+/** Commands lose the times of consumers. Servers accept arguments of 512 MB. */
 const LARGEST_STREAM_PAYLOAD_BYTES = 256 * 1024 * 1024;
 
 const input = new RdbInput();
@@ -79,7 +80,8 @@ export class Conversion {
   /** Whether the bytes of the value can be the payload of RESTORE. */
   isAcceptedAsItIs(entry: RawEntry): boolean {
     const { type } = entry;
-    if (type === ValueTypeCode.String || isForeign(type)) return true;
+    if (type === ValueTypeCode.String) return entry.stringBytes <= LONGEST_STRING_BYTES;
+    if (isForeign(type)) return true;
     // Stock servers abort on a listpack with the other form of back lengths, which only long elements have.
     const mayHaveBorderElement =
       type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
@@ -87,12 +89,13 @@ export class Conversion {
     return this.versions.includes(versionOf(entry));
   }
 
-  convert(entry: RawEntry, sink: ConvertedSink): void {
+  /** @param key the key that the commands create */
+  convert(entry: RawEntry, sink: ConvertedSink, key = entry.keyText): void {
     withValue(entry, (value) => {
       const extension = extensionOf(value);
       if (extension !== null && !this.versions.some((version) => holds(version, extension))) {
-        const key = { databaseIndex: entry.database, key: entry.keyText, extension };
-        this.refuse(cannotHold(key, this.readerName));
+        const found = { databaseIndex: entry.database, key: entry.keyText, extension };
+        this.refuse(cannotHold(found, this.readerName));
       }
       if (value.isEmptied) return;
       const type = typeOf(value);
@@ -102,8 +105,7 @@ export class Conversion {
         extension === 'field-expiry' ||
         type.hasBorderElement(value);
       const payload = needsCommands ? null : this.encoder.whole(value);
-      if (payload === null || payload.length > this.maxPayloadBytes)
-        sink.onCommands(type.commands(entry.keyText, value));
+      if (payload === null || payload.length > this.maxPayloadBytes) sink.onCommands(piecesOf(key, value));
       else sink.onPayload(payload);
     });
   }
@@ -120,8 +122,8 @@ function isTooLarge(
   { type, valueStart, end, longestStringBytes }: RawEntry,
   maxPayloadBytes: number,
 ): boolean {
+  if (1 + end - valueStart + FOOTER_BYTES > maxPayloadBytes) return true;
   const sizeBytes = Math.max(end - valueStart, longestStringBytes);
-  if (sizeBytes > maxPayloadBytes) return true;
   if (sizeBytes <= LARGEST_PAYLOAD_BYTES) return false;
   return STREAM.loaders[type] === undefined || sizeBytes > LARGEST_STREAM_PAYLOAD_BYTES;
 }

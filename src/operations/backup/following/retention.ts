@@ -1,5 +1,6 @@
 /** Decides which objects an archive can lose. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
+import { lostShardsOf } from '../format/lost-shards.js';
 import { idIn } from '../format/names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
@@ -8,6 +9,8 @@ import type { Manifest, Summary } from '../format/types.js';
 
 /** A restore to a moment just after a snapshot may need the snapshot before. */
 const OVERLAP_MS = 1000;
+/** A segment is named after the time of its sealing, which follows its last write. */
+const SEALING_MS = 5000;
 
 export interface Retention {
   /** The system that deletes. The backups of another one expire by the retention with which its last one was taken. */
@@ -26,7 +29,7 @@ export interface Expired {
 /**
  * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
  * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind, and empty backups do not
- * replace the last one with keys.
+ * replace the last one with keys. The last restore point of a lost shard stays too.
  */
 export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
   const horizonsMs = new Map<string, { readonly complete: number; readonly any: number }>();
@@ -48,9 +51,11 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     const manifests = contents.manifests.filter(
       (manifest) => systemOf(manifest) === id && !isMidRestore(manifest),
     );
-    return [...lastWithKeys(manifests), ...beforeLastFlush({ ...contents, manifests })]
+    const own = { ...contents, manifests };
+    return [...lastWithKeys(manifests), ...beforeLastFlush(own)]
       .filter((manifest) => !isKept(manifest))
-      .map((manifest) => periodOf(manifest, { ...contents, manifests }));
+      .map((manifest) => periodOf(manifest, own))
+      .concat(lostShardsOf(own).map(({ lastMs }) => periodBefore(lastMs, own)));
   });
   const isSpared = (fromMs: number, toMs = fromMs): boolean =>
     spared.some((period) => period.fromMs <= toMs && fromMs <= period.toMs);
@@ -125,6 +130,14 @@ function periodOf(manifest: Manifest, contents: Contents): Window {
   const shardCount = isWhole ? 1 : (origin?.masters.length ?? 1);
   const next = contents.manifests.at(contents.manifests.indexOf(manifest) + shardCount);
   return { fromMs: isWhole ? atMs : horizonOf(contents, atMs), toMs: (next?.atMs ?? Infinity) - 1 };
+}
+
+/** The snapshots and the stream of one restore point. */
+function periodBefore(atMs: number, contents: Contents): Window {
+  const isBackup = contents.manifests.some((manifest) => manifest.isWhole && manifest.atMs === atMs);
+  return isBackup
+    ? { fromMs: atMs, toMs: atMs }
+    : { fromMs: horizonOf(contents, atMs), toMs: atMs + SEALING_MS };
 }
 
 /** The time of the oldest snapshot that the moments from the cutoff on need. */

@@ -1,5 +1,6 @@
 /** Takes the snapshots of single shards that a follower's stream continues. Each master has one at a time at most. */
 import { formatAddress } from '../../../client/address.js';
+import { rangesOf } from '../../../client/cluster-nodes.js';
 import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
 import { idOf } from '../format/names.js';
@@ -87,7 +88,10 @@ export class ShardSnapshots {
     const atMs = machine.clock.nowMs();
     const access = this.access.current;
     const id = idOf(atMs, machine.random.hex(8));
-    const file = await storeWhole(place, id, snapshot);
+    const ownedSlots = isNode(master)
+      ? rangesOf(master.myself).map(({ first, last }): [number, number] => [first, last])
+      : undefined;
+    const file = { ownedSlots, ...(await storeWhole(place, id, snapshot)) };
     const manifest = { id, atMs, isWhole: !isNode(master), files: [file], origin: job.origin, access };
     await writeManifest(place, archive, manifest);
     this.tried.clear();

@@ -46,6 +46,8 @@ const snapshotFile = v.object({
   position: v.nullable(position),
   /** The file has keys of these slots only; null if the file is as its server sent it. */
   slots: v.nullable(pairs),
+  /** For a file of a cluster without `slots`: the slots that its master owned. Releases before 0.6.0 wrote none. */
+  ownedSlots: v.optional(pairs),
   /** Unless the file was filtered, as its server counted when the snapshot had begun. Early releases wrote none. */
   keys: v.optional(count),
   /** True if a restore into the servers was incomplete, so keys may be missing. Early releases did not note it. */

@@ -3,6 +3,7 @@ import { counted } from '../../monitoring/format.js';
 import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
+import { lostShardsOf, type LostShard } from '../format/lost-shards.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import {
   isMidRestore,
@@ -34,6 +35,7 @@ export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
   /** The starts and the ends of restores into the servers, as the stream has them. */
   readonly restores: readonly Restore[];
+  readonly lostShards: readonly LostShard[];
   readonly snapshots: readonly StoredSnapshot[];
   readonly manifests: readonly Manifest[];
   readonly streamBytes: number;
@@ -61,6 +63,7 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
     ...timeline,
     marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
     restores: restores.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
+    lostShards: lostShardsOf(catalog),
     snapshots,
     manifests,
     streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),

@@ -1,11 +1,17 @@
 /** A place of backups as the source of a restore. It gives the wanted moment exactly, or refuses. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
+import { inParallel } from '../../../base/platform/in-parallel.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
+import type { SlotMask } from '../../../client/slot-owners.js';
+import { BackupError } from '../errors.js';
 import { counted } from '../../monitoring/format.js';
 import { decodeAccess, findAccess } from '../format/access.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';
 import { Holds } from '../format/holds.js';
+import { lostShardsOf, type LostShard } from '../format/lost-shards.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
@@ -41,17 +47,18 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
   return {
     name: place.description,
     close: () => holds.release(),
-    async open(untilMs) {
+    async open(untilMs, slots) {
       const catalog = await catalogUntil(platform, place, untilMs);
       const plan = await planRestore(place, catalog, untilMs ?? Infinity);
       checkMoment(catalog, plan, untilMs, warn);
-      for (const { snapshot, steps } of plan.parts) {
+      const needed = plan.parts.filter((part) => slots === undefined || isNeededFor(part, slots));
+      for (const { snapshot, steps } of needed) {
         expectKey(place, snapshotName(snapshot.id, snapshot.name), snapshot);
         for (const { range } of steps) expectKey(place, range.segment, range);
       }
       // The last backup never expires.
       mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
-      if (isHolding) await holds.take(plan.parts.map(({ snapshot }) => snapshot.id));
+      if (isHolding) await holds.take(needed.map(({ snapshot }) => snapshot.id));
       for (const { error } of catalog.problems) warn(`${error.message} This restore point does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
         warn('A failover lost the last writes before this restore point. They are not restored.');
@@ -67,9 +74,9 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         warn(
           `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
         );
-      const unowned = unownedSlotsText(plan.parts.map(({ slots, snapshot }) => slots ?? snapshot.slots));
+      const unowned = unownedSlotsText(plan.parts.map((part) => part.slots ?? part.snapshot.slots));
       if (unowned !== null) warn(`This restore point ${unowned}.`);
-      const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
+      const parts = needed.map((part) => partOf(platform, place, part, plan.atMs, warn));
       // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
         ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
@@ -79,9 +86,36 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         access === undefined
           ? undefined
           : async () => decodeAccess(place, await findAccess(place, catalog, access));
-      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, readAccess };
+      const lostShards = await lostShardsBefore(place, catalog, plan.atMs);
+      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, lostShards, readAccess };
     },
   };
+}
+
+/** Only the stream of the marker's shard shows that a whole restore was incomplete. */
+function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotMask): boolean {
+  const markerSlot = steps.length === 0 ? -1 : keySlot(MARKER_KEY);
+  return (
+    (slots ?? snapshot.slots)?.some(
+      ([first, last]) =>
+        wanted.subarray(first, last + 1).includes(1) || (first <= markerSlot && markerSlot <= last),
+    ) ?? true
+  );
+}
+
+/** Slots may have moved since a shard's last snapshot, so they come from its last restore point if that can be planned. */
+async function lostShardsBefore(place: Place, catalog: Catalog, atMs: number): Promise<LostShard[]> {
+  const earlier = lostShardsOf(catalog).filter(({ lastMs }) => lastMs < atMs);
+  return await inParallel(earlier, 1, async (shard) => {
+    try {
+      const { parts } = await planRestore(place, catalog, shard.lastMs);
+      const own = parts.find(({ snapshot }) => snapshot.id === shard.snapshotId);
+      return { ...shard, slots: own?.slots ?? shard.slots };
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      return shard;
+    }
+  });
 }
 
 async function catalogUntil(

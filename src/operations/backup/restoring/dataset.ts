@@ -1,4 +1,5 @@
 /** The data of one moment as snapshots, whatever their source, and the walk over their keys. */
+import type { SlotMask } from '../../../client/slot-owners.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../../base/resp/glob.js';
@@ -9,6 +10,7 @@ import {
   type RawEntry,
 } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { isMarker } from '../format/restore-marker.js';
+import type { LostShard } from '../format/lost-shards.js';
 import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
@@ -33,6 +35,8 @@ export interface Dataset {
   readonly parts: readonly Part[];
   /** True if it is known before a walk that the data were backed up during an incomplete restore. */
   readonly isMidRestore?: boolean;
+  /** The shards that came back without their data before this moment, oldest first. */
+  readonly lostShards?: readonly LostShard[];
   /** Reads the users and settings of a group. @throws BackupError */
   readonly readAccess?: () => Promise<Access>;
 }
@@ -40,8 +44,11 @@ export interface Dataset {
 /** A file or a place of backups. */
 export interface Source {
   readonly name: string;
-  /** @param untilMs null for the newest moment */
-  open(untilMs: number | null): Promise<Dataset>;
+  /**
+   * @param untilMs null for the newest moment
+   * @param slots parts without any of these slots may be left out
+   */
+  open(untilMs: number | null, slots?: SlotMask): Promise<Dataset>;
   /** Called when the datasets are no longer read. */
   close?(): Promise<void>;
 }
@@ -49,6 +56,7 @@ export interface Source {
 export interface Selection {
   /** Bytes; null for all keys and the functions. */
   readonly pattern: string | null;
+  readonly slots?: SlotMask;
   /** Keys that expire before this time are left out. */
   readonly nowMs: number;
 }
@@ -160,7 +168,7 @@ class Selector implements EntrySink {
 
   onEntry(entry: RawEntry): void {
     const { slots, contents } = this;
-    const { pattern, nowMs } = this.selection;
+    const { pattern, nowMs, slots: wanted } = this.selection;
     const { bytes, start, end } = entry.key;
     if (slots !== null) {
       const slot = slotOfRange(bytes, start, end);
@@ -170,6 +178,7 @@ class Selector implements EntrySink {
       contents.hasMarker = true;
       return;
     }
+    if (wanted?.[slotOfRange(bytes, start, end)] === 0) return;
     if (pattern !== null && !rangeMatchesGlob(pattern, bytes, start, end)) return;
     if (entry.expiresAtMs !== -1 && entry.expiresAtMs <= nowMs) {
       contents.expiredKeys++;

@@ -6,6 +6,7 @@ import { ByteRange } from '../../../base/resp/byte-range.js';
 import { copyBytes } from '../../../base/resp/byte-ranges.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
+import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { versionOf, type Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import type { Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
@@ -23,7 +24,8 @@ const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
 export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
   return (
     type === ValueTypeCode.String &&
-    (stringBytes <= LONGEST_PLAIN_BYTES || stringBytes > LONGEST_STRING_PAYLOAD_BYTES)
+    (stringBytes <= LONGEST_PLAIN_BYTES ||
+      (stringBytes > LONGEST_STRING_PAYLOAD_BYTES && stringBytes <= LONGEST_STRING_BYTES))
   );
 }
 
@@ -43,7 +45,7 @@ export function payloadOf(entry: RawEntry, into: ByteRange): ByteRange {
 export type CommandOutput = Pick<TargetLink, 'output' | 'commandCount' | 'send'>;
 
 /** The commands for one master. Strings that follow each other in one slot share an MSET. */
-class Pipeline {
+export class Pipeline {
   private readonly pairs = new CommandWriter();
   private pairCount = 0;
   private slot = 0;
@@ -89,13 +91,13 @@ export class KeyEncoder {
   private readonly isCluster: boolean;
   private readonly indexBySlot: Int16Array;
   private readonly input = new RdbInput();
-  private readonly value = new ByteRange();
+  protected readonly value = new ByteRange();
 
   /** @param outputs one for each master, with database 0 selected */
   constructor(
     outputs: readonly CommandOutput[],
     slotMap: Pick<Masters, 'isCluster' | 'indexBySlot'>,
-    private readonly conversion: Conversion,
+    protected readonly conversion: Conversion,
   ) {
     this.pipelines = outputs.map((output) => new Pipeline(output));
     this.isCluster = slotMap.isCluster;
@@ -103,10 +105,15 @@ export class KeyEncoder {
   }
 
   onEntry(entry: RawEntry): void {
-    const { key, expiresAtMs } = entry;
+    const { key } = entry;
     const slot = this.isCluster ? slotOfRange(key.bytes, key.start, key.end) : 0;
     const pipeline = this.pipelines[this.indexBySlot[slot]];
     pipeline.select(entry.database);
+    this.send(pipeline, slot, entry);
+  }
+
+  protected send(pipeline: Pipeline, slot: number, entry: RawEntry): void {
+    const { key, expiresAtMs } = entry;
     if (isSentPlain(entry)) {
       const value = this.stringOf(entry);
       const expires = expiresAtMs !== -1;
@@ -126,7 +133,7 @@ export class KeyEncoder {
     }
   }
 
-  private stringOf({ bytes, valueStart, end }: RawEntry): ByteRange {
+  protected stringOf({ bytes, valueStart, end }: RawEntry): ByteRange {
     const { input } = this;
     input.restart(bytes, end);
     input.rewind(valueStart);

@@ -7,7 +7,7 @@ import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
-import { NO_OWNER, ownersOf } from '../../../client/slot-owners.js';
+import { NO_OWNER, ownersOf, type SlotMask } from '../../../client/slot-owners.js';
 import { RestoreError } from './errors.js';
 import { TargetLink } from './target-link.js';
 
@@ -26,7 +26,7 @@ export interface Master {
 }
 
 export class Masters {
-  /** In a cluster also the masters without slots, because they keep functions. */
+  /** In a cluster also the masters without slots, because they keep functions. For a target with slots only the owners of these. */
   readonly all: Master[] = [];
 
   /** @param indexBySlot for each slot, the index of its master in {@link all} */
@@ -37,14 +37,14 @@ export class Masters {
 
   /** @throws RestoreError */
   static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
-    const states = await finder.read().catch(unavailable);
+    const states = ownersAmong(await finder.read().catch(unavailable), target.slots);
     // A backup takes a named replica for its master. A restore writes only where it is told to.
     if (target.mode === 'server' && !sameAddress(states[0].address, target.seeds[0]))
       throw new RestoreError(
         'REFUSED',
         `${formatAddress(target.seeds[0])} is a replica of ${formatAddress(states[0].address)}`,
       );
-    const masters = new Masters(finder, indexBySlotOf(states));
+    const masters = new Masters(finder, indexBySlotOf(states, target.slots));
     try {
       for (const [index, { address }] of states.entries()) {
         const link = await TargetLink.open(finder.servers, address).catch(unavailable);
@@ -125,15 +125,23 @@ export async function untilFreed(
     await delay(timers, FREEING_PAUSE_MS);
 }
 
-function indexBySlotOf(states: readonly ServerState[]): Int16Array {
+function ownersAmong(states: ServerState[], slots: SlotMask | undefined): ServerState[] {
+  if (slots === undefined || !states.every(isNode)) return states;
+  const owners = new Set(ownersOf(states).filter((_, slot) => slots[slot] === 1));
+  return states.filter((_, index) => owners.has(index));
+}
+
+/** Slots that are not wanted get no master. */
+function indexBySlotOf(states: readonly ServerState[], wanted: SlotMask | undefined): Int16Array {
   if (!states.every(isNode)) return new Int16Array(SLOT_COUNT);
+  const isWanted = (slot: number): boolean => wanted?.[slot] !== 0;
   for (const { myself, address } of states) {
-    const [slot] = [...myself.migrating.keys(), ...myself.importing.keys()];
+    const slot = [...myself.migrating.keys(), ...myself.importing.keys()].find(isWanted);
     if (slot !== undefined)
       throw new RestoreError('UNAVAILABLE', `slot ${slot} is moving at ${formatAddress(address)}`);
   }
-  const owners = ownersOf(states);
-  if (owners.includes(NO_OWNER))
-    throw new RestoreError('UNAVAILABLE', `slot ${owners.indexOf(NO_OWNER)} has no master`);
+  const owners = ownersOf(states).map((owner, slot) => (isWanted(slot) ? owner : NO_OWNER));
+  const unowned = owners.findIndex((owner, slot) => owner === NO_OWNER && isWanted(slot));
+  if (unowned !== -1) throw new RestoreError('UNAVAILABLE', `slot ${unowned} has no master`);
   return owners;
 }

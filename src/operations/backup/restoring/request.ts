@@ -1,4 +1,5 @@
 /** The input and the result of a restore, whatever its target. */
+import type { SlotMask } from '../../../client/slot-owners.js';
 import type { AccessReport } from './access-plan.js';
 import type { Contents, Source } from './dataset.js';
 
@@ -8,6 +9,8 @@ export interface RestoreRequest {
   readonly untilMs: number | null;
   /** Bytes. Only keys that match it are restored, and only they count as the target's data. */
   readonly pattern: string | null;
+  /** Only the keys of these slots are restored. */
+  readonly slots?: SlotMask;
   readonly replaces: boolean;
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */
@@ -29,6 +32,8 @@ export interface RestoreResult {
   readonly targets: readonly string[];
   /** The keys of the target that were deleted first. */
   readonly replacedKeys: number;
+  /** Only for a restore of slots: the keys of the backup that the target had already, and that it keeps. */
+  readonly keptKeys?: number;
   /** The target had a part of the same restore. */
   readonly isRepeated: boolean;
   readonly access?: AccessReport;

@@ -10,14 +10,14 @@ import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import { maxOf } from '../../../base/platform/arrays.js';
-import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { AccessRestore, wantedAccess } from './access-restore.js';
+import { Attempts, closing } from './attempts.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
-import { RestoreError, unfit } from './errors.js';
+import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
 import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
@@ -28,16 +28,18 @@ import {
   checkDataset,
   checkMaster,
   checkMemory,
+  checkWritable,
+  countLibraries,
+  infoNumber,
   isFull,
+  maxPayloadBytesOf,
+  refuseEvictions,
+  warnOfLostShards,
   scanKeys,
   Needs,
 } from './target-checks.js';
 import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
 
-/** After a failover the restore begins again, because the new master may lack acknowledged writes. */
-const MOST_ATTEMPTS = 5;
-const RETRY_PAUSE_MS = 1000;
-const RETRY_LIMIT_MS = 60_000;
 const MARKER_WAIT_MS = 1000;
 
 interface Marker {
@@ -77,16 +79,18 @@ export class ServerRestore {
 
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
     const { request, observer } = this;
-    const [marker, versions, first] = await closing(
+    const [marker, versions, maxPayloadBytes, first] = await closing(
       await Masters.open(finder, this.target),
       async (masters) =>
         [
           await readMarker(masters),
           await acceptedVersions(masters),
+          await maxPayloadBytesOf(masters),
           await this.presentData(masters),
         ] as const,
     );
     const dataset = await this.openDataset(marker);
+    if (request.untilMs === null) warnOfLostShards(dataset.lostShards, observer);
     const access = await wantedAccess(dataset, request, observer);
     this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
     const ownText = this.markerOf(dataset) + this.patternSuffix;
@@ -95,11 +99,13 @@ export class ServerRestore {
     const stays = marker !== '' && !isRepeated && !marker.endsWith(this.patternSuffix);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
-    const checked = new Needs(versions, finder.description.kind === 'cluster', this.selection.nowMs);
+    const isCluster = finder.description.kind === 'cluster';
+    const checked = new Needs(versions, isCluster, this.selection.nowMs, undefined, maxPayloadBytes);
     const add = checked.add.bind(checked);
     await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
-    return await closing(await this.reopen(finder, 0), async (masters) => {
+    const attempts = new Attempts(this.platform, finder, this.target, observer);
+    return await closing(await attempts.open(), async (masters) => {
       if (first.libraries + checked.contents.functions.size > 0)
         checked.addCommand('FUNCTION', 'RESTORE', '');
       await this.checkRights(masters, dataset, checked);
@@ -108,11 +114,15 @@ export class ServerRestore {
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
       await this.access?.check(masters.all[0]);
+      const text = stays ? marker : ownText;
       if (!request.isDryRun)
-        await this.writeWithRetries(finder, masters, dataset, checked, {
-          text: stays ? marker : ownText,
-          stays,
-        });
+        await attempts.run(
+          masters,
+          (opened) => this.write(opened, dataset, checked, { text, stays }),
+          async (error) => {
+            if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, text);
+          },
+        );
       if (stays)
         observer.onWarning(
           `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or delete the key if the data are right.`,
@@ -186,30 +196,6 @@ export class ServerRestore {
     return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
   }
 
-  private async writeWithRetries(
-    finder: MasterFinder,
-    first: Masters,
-    dataset: Dataset,
-    checked: Needs,
-    marker: Marker,
-  ): Promise<void> {
-    let masters = first;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.write(masters, dataset, checked, marker);
-      } catch (error) {
-        if (!isPassing(error) || attempt === MOST_ATTEMPTS) {
-          if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, marker.text);
-          throw error;
-        }
-        this.observer.onWarning(`${error.message}. Restarting the restore.`);
-      } finally {
-        masters.close();
-      }
-      masters = await this.reopen(finder, attempt * RETRY_PAUSE_MS);
-    }
-  }
-
   /** An eviction or a flush may have taken the marker too. Resolves to whether the target has one. */
   private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
     try {
@@ -221,19 +207,6 @@ export class ServerRestore {
       if (!isFault(error)) throw error;
       this.observer.onWarning(`The key ${MARKER_KEY} cannot be checked: ${error.message}`);
       return false;
-    }
-  }
-
-  private async reopen(finder: MasterFinder, firstPauseMs: number): Promise<Masters> {
-    const { clock } = this.platform;
-    const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;
-    for (let pauseMs = firstPauseMs; ; pauseMs = RETRY_PAUSE_MS) {
-      await delay(this.platform.timers, pauseMs);
-      try {
-        return await Masters.open(finder, this.target);
-      } catch (error) {
-        if (!isPassing(error) || clock.monotonicMs() > endMs) throw error;
-      }
     }
   }
 
@@ -285,6 +258,7 @@ export class ServerRestore {
       this.hasWritten = true;
       return await setFunctions();
     }
+    await masters.each(checkWritable);
     // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
     const isPutOff = await setFunctions().then(
       () => false,
@@ -319,19 +293,8 @@ export class ServerRestore {
   }
 }
 
-function closing<Open extends { close(): void }, Result>(
-  open: Open,
-  use: (open: Open) => Promise<Result>,
-): Promise<Result> {
-  return use(open).finally(() => open.close());
-}
-
 function isFault(error: unknown): error is RestoreError | BackupError {
   return error instanceof RestoreError || error instanceof BackupError;
-}
-
-function isPassing(error: unknown): error is RestoreError {
-  return error instanceof RestoreError && error.code === 'UNAVAILABLE';
 }
 
 /** Empty without a marker. */
@@ -343,23 +306,9 @@ async function countKeys(link: TargetLink): Promise<number> {
   return keyCountIn(await link.info('keyspace'));
 }
 
-function countLibraries(link: TargetLink): Promise<number> {
-  return infoNumber(link, 'memory', 'number_of_libraries');
-}
-
 function refuseData({ keys, libraries }: PresentData, pattern: string | null): void {
   if (keys === 0 && libraries === 0) return;
   const data =
     keys === 0 ? 'functions' : `${counted(keys, 'key')}${pattern === null ? '' : ' of this pattern'}`;
   throw new RestoreError('NOT_EMPTY', `the target has ${data}. Add --replace to delete them first.`);
-}
-
-async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {
-  return Number((await link.info(section)).get(field) ?? 0);
-}
-
-async function refuseEvictions({ link, info }: Master): Promise<void> {
-  const evicted = (await infoNumber(link, 'stats', 'evicted_keys')) - Number(info.get('evicted_keys'));
-  if (evicted > 0)
-    unfit(`${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`);
 }

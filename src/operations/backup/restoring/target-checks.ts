@@ -1,15 +1,19 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
 import { keyCountsIn, type InfoFields } from '../../../client/info.js';
+import type { SlotMask } from '../../../client/slot-owners.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
-import { formatBytes } from '../../monitoring/format.js';
+import { counted, formatBytes } from '../../monitoring/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
 import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { slotOfRange } from '../../../base/resp/key-slot.js';
+import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
+import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Words } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
+import type { LostShard } from '../format/lost-shards.js';
+import { formatMoment } from '../listing/overview.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
@@ -37,6 +41,7 @@ const MOST_MEASURED_KEYS = 1000;
 /** No server has a lower `proto-max-bulk-len`. */
 const LEAST_BULK_LIMIT_BYTES = 1024 * 1024;
 const TRIED_WORD_BYTES = 64;
+const PROBE_LIFETIME_MS = 60_000;
 
 /** Counts keys by the power of two of their remaining time, so its memory does not grow with them. */
 class Lifetimes {
@@ -70,6 +75,8 @@ export class Needs {
   /** An example of each command, by its name. */
   readonly commands = new Map<string, Words>();
   longestWordBytes = 0;
+  /** The longest string that is sent in pieces. A server limits its length like that of an argument. */
+  maxJoinedBytes = 0;
   readonly lifetimes: Lifetimes;
   readonly conversion: Conversion;
 
@@ -108,6 +115,8 @@ export class Needs {
 
   private addConverted(entry: RawEntry): void {
     const { keyText } = entry;
+    if (entry.type === ValueTypeCode.String)
+      this.maxJoinedBytes = Math.max(this.maxJoinedBytes, entry.stringBytes);
     this.conversion.convert(entry, {
       onPayload: (payload) => this.addWord(payload.length),
       onCommands: (commands) => {
@@ -156,7 +165,7 @@ export async function checkDataset(
 /** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
 export async function checkMaster(
   master: Master,
-  { contents, samples, longestWordBytes }: Needs,
+  { contents, samples, longestWordBytes, maxJoinedBytes }: Needs,
 ): Promise<void> {
   const { link, slot } = master;
   if (slot === -1) return;
@@ -173,12 +182,59 @@ export async function checkMaster(
       unfit(`the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`);
   }
   if (longestWordBytes > LEAST_BULK_LIMIT_BYTES) await checkLength(link, longestWordBytes);
+  if (
+    maxJoinedBytes > 0 &&
+    maxJoinedBytes > ((await settingOf(link, 'proto-max-bulk-len')) || LONGEST_STRING_BYTES)
+  )
+    unfit(
+      `the backup has a string of ${formatBytes(maxJoinedBytes)}, which exceeds proto-max-bulk-len of ${link.name}`,
+    );
+}
+
+/** Proves by a write that a master can get it acknowledged. A durable master without a quorum passes all other checks. */
+export async function checkWritable({ link, slot }: Master): Promise<void> {
+  // This invalid form meets the same refusals as the flush, which is all that a master without slots gets.
+  const key = slot === -1 ? null : unusedKey(slot);
+  const reply = await link.ask(
+    key === null ? ['FLUSHALL', '?'] : ['SET', key, '', 'PX', String(PROBE_LIFETIME_MS)],
+  );
+  // A full server still deletes keys.
+  if (reply.type === 'error' && !/^(OOM|ERR syntax)/.test(reply.text))
+    throw link.refusal(reply.text, 'a write');
+  if (key !== null) await link.call('DEL', key);
+}
+
+/** The longest payload that all masters accept, as far as they tell. A larger collection is sent in pieces. */
+export async function maxPayloadBytesOf(masters: Masters): Promise<number> {
+  const limits = await masters.each(async ({ link }) =>
+    Math.min(
+      (await settingOf(link, 'proto-max-bulk-len')) || Infinity,
+      // The input buffer also holds the commands that follow.
+      (await settingOf(link, 'client-query-buffer-limit')) / 2 || Infinity,
+    ),
+  );
+  return limits.reduce((a, b) => Math.min(a, b));
+}
+
+/** 0 if the server does not tell. */
+async function settingOf(link: TargetLink, name: string): Promise<number> {
+  return Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
+}
+
+export function warnOfLostShards(shards: readonly LostShard[] | undefined, observer: RestoreObserver): void {
+  for (const { lastMs, slots } of shards ?? []) {
+    const ranges = slots.map(([first, last]) => `${first}-${last}`).join(',');
+    observer.onWarning(
+      `The history of a shard ended at ${formatMoment(lastMs)}, so this restore point may lack its keys. ` +
+        `To restore them, use --slots ${ranges || 'RANGES'} --until ${formatMoment(lastMs)}.`,
+    );
+  }
 }
 
 async function checkLength(link: TargetLink, bytes: number): Promise<void> {
   const refuse = (reason: string) => unfit(`the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
   for (const name of ['proto-max-bulk-len', 'client-query-buffer-limit']) {
-    const limitBytes = Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
+    const limitBytes = await settingOf(link, name);
     if (limitBytes > 0 && limitBytes < bytes) refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
     if (limitBytes > 0) continue;
     // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
@@ -199,37 +255,56 @@ export async function checkMemory(
   { memory }: Needs,
   pattern: string | null,
 ): Promise<void> {
-  await masters.each(async (master) => {
-    const { link, info } = master;
-    const number = (field: string): number => Number(info.get(field) ?? 0);
-    const [limit, limitBytes] =
-      number('maxmemory') > 0
-        ? ['maxmemory', number('maxmemory')]
-        : ['the memory', number('total_system_memory')];
-    const keyBytes = memory.bytesAt(info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
-    if (keyBytes === 0 || limitBytes === 0) return;
-    const backlogBytes = number('repl_backlog_active') * Math.min(number('repl_backlog_size'), keyBytes);
-    const neededBytes = number('used_memory_startup') + backlogBytes + keyBytes;
-    const ownBytes =
-      number('used_memory_startup') + number('mem_replication_backlog') + number('mem_not_counted_for_evict');
-    const otherBytes =
-      pattern === null ? 0 : number('used_memory') - ownBytes - (await bytesOfKeys(link, pattern));
-    if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
-    const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
-    unfit(`the data need about ${sizes}`);
-  });
+  await masters.each((master) =>
+    checkRoom(
+      master,
+      keyBytesAt(masters, master, memory),
+      pattern === null ? null : () => bytesOfKeys(master.link, pattern),
+    ),
+  );
+}
+
+export function keyBytesAt(masters: Masters, master: Master, memory: MemoryNeed): number {
+  return memory.bytesAt(master.info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
+}
+
+/** @param freedBytes the memory of the keys that are deleted first; null if all are @throws RestoreError */
+export async function checkRoom(
+  { link, info }: Master,
+  keyBytes: number,
+  freedBytes: (() => Promise<number> | number) | null,
+): Promise<void> {
+  const number = (field: string): number => Number(info.get(field) ?? 0);
+  const [limit, limitBytes] =
+    number('maxmemory') > 0
+      ? ['maxmemory', number('maxmemory')]
+      : ['the memory', number('total_system_memory')];
+  if (keyBytes === 0 || limitBytes === 0) return;
+  const backlogBytes = number('repl_backlog_active') * Math.min(number('repl_backlog_size'), keyBytes);
+  const neededBytes = number('used_memory_startup') + backlogBytes + keyBytes;
+  const ownBytes =
+    number('used_memory_startup') + number('mem_replication_backlog') + number('mem_not_counted_for_evict');
+  const otherBytes = freedBytes === null ? 0 : number('used_memory') - ownBytes - (await freedBytes());
+  if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
+  const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
+  unfit(`the data need about ${sizes}`);
 }
 
 /** Estimates the memory of the keys of a pattern from the first ones. */
-async function bytesOfKeys(link: TargetLink, pattern: string): Promise<number> {
+export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: SlotMask): Promise<number> {
   let [keyCount, measuredCount, measuredBytes] = [0, 0, 0];
-  await scanKeys(link, pattern, async (keys) => {
-    const measured = keys.slice(0, MOST_MEASURED_KEYS - measuredCount);
-    for (const reply of await link.askAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
-      measuredBytes += Number(textOf(reply)) || 0;
-    measuredCount += measured.length;
-    keyCount += keys.length;
-  });
+  await scanKeys(
+    link,
+    pattern,
+    async (keys) => {
+      const measured = keys.slice(0, MOST_MEASURED_KEYS - measuredCount);
+      for (const reply of await link.askAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
+        measuredBytes += Number(textOf(reply)) || 0;
+      measuredCount += measured.length;
+      keyCount += keys.length;
+    },
+    slots,
+  );
   return (measuredBytes * keyCount) / Math.max(1, measuredCount);
 }
 
@@ -294,6 +369,7 @@ export async function scanKeys(
   link: TargetLink,
   pattern: string,
   onKeys: (keys: string[]) => unknown,
+  slots?: SlotMask,
 ): Promise<void> {
   let selected = 0;
   for (const database of keyCountsIn(await link.info('keyspace')).keys()) {
@@ -304,11 +380,25 @@ export async function scanKeys(
       await onKeys(
         itemsOf(keys)
           .map(textOf)
-          .filter((key) => key !== MARKER_KEY),
+          .filter((key) => key !== MARKER_KEY && slots?.[keySlot(key)] !== 0),
       );
       cursor = textOf(next);
     } while (cursor !== '0');
   }
   if (selected !== 0) link.send(['SELECT', '0']);
   await link.call('PING');
+}
+
+export async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {
+  return Number((await link.info(section)).get(field) ?? 0);
+}
+
+export async function refuseEvictions({ link, info }: Master): Promise<void> {
+  const evicted = (await infoNumber(link, 'stats', 'evicted_keys')) - Number(info.get('evicted_keys'));
+  if (evicted > 0)
+    unfit(`${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`);
+}
+
+export function countLibraries(link: TargetLink): Promise<number> {
+  return infoNumber(link, 'memory', 'number_of_libraries');
 }

@@ -20,6 +20,8 @@ export class TargetLink {
   /** The caller adds to {@link commandCount} for each command that it writes here. */
   readonly output = new CommandWriter(4 * 1024 * 1024);
   commandCount = 0;
+  /** Sees the reply to each write, with the number of its command. An error for which it returns true does not end the link. */
+  acceptsReply: ((reply: WireReply, number: number) => boolean) | null = null;
   private replyCount = 0;
   /** The replies to the commands from this number on are answers, and may be errors. */
   private firstQuestion = Infinity;
@@ -116,7 +118,8 @@ export class TargetLink {
       const reply = await this.connection.readMessage();
       if (this.isPinging) this.isPinging = false;
       else if (this.replyCount++ >= this.firstQuestion) this.answers.push(reply);
-      else if (reply.type === 'error') return this.end(this.refusal(reply.text, 'a write'));
+      else if (this.acceptsReply?.(reply, this.replyCount - 1) !== true && reply.type === 'error')
+        return this.end(this.refusal(reply.text, 'a write'));
       if (this.replyCount === this.commandCount) this.wake();
     }
   }

@@ -11,7 +11,7 @@ import { BackupError } from '../errors.js';
 import type { SourceDescription } from '../format/types.js';
 import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
 import { Servers, sourceError } from './servers.js';
-import { unownedSlot } from '../../../client/slot-owners.js';
+import { NO_OWNER, ownersOf, unownedSlot, type SlotMask } from '../../../client/slot-owners.js';
 
 /** A system to back up, and how to get into its members. */
 export interface Source {
@@ -22,6 +22,8 @@ export interface Source {
   readonly serverCredentials: Credentials;
   readonly sentinelCredentials: Credentials;
   readonly timeoutMs: number;
+  /** In a cluster only the masters of these slots need to answer. */
+  readonly slots?: SlotMask;
 }
 
 export interface Masters {
@@ -51,7 +53,7 @@ export async function findMasters(
   const finder =
     mode === 'server'
       ? new NamedServer(servers, platform.clock, seeds[0])
-      : new ClusterMasters(servers, seeds);
+      : new ClusterMasters(servers, seeds, source.slots);
   return { ...common, read: () => finder.read(), close: () => servers.close() };
 }
 
@@ -150,6 +152,7 @@ class ClusterMasters {
   constructor(
     readonly servers: Servers,
     readonly seeds: readonly HostAndPort[],
+    private readonly neededSlots?: SlotMask,
   ) {}
 
   async read(): Promise<NodeState[]> {
@@ -181,13 +184,20 @@ class ClusterMasters {
     const masters = [...new Map(answers.map((node) => [node.myself.id, node])).values()].filter(
       ({ isMaster }) => isMaster,
     );
-    const slot = unownedSlot(masters);
+    const slot = this.missingSlot(masters);
     if (slot !== null) {
       await Promise.all(attempts);
       throw new BackupError('SOURCE', `No master answers for slot ${slot}.`);
     }
     this.views = masters;
     return masters.sort((a, b) => (a.myself.id < b.myself.id ? -1 : 1));
+  }
+
+  private missingSlot(masters: readonly NodeState[]): number | null {
+    const { neededSlots } = this;
+    if (neededSlots === undefined) return unownedSlot(masters);
+    const slot = ownersOf(masters).findIndex((owner, at) => owner === NO_OWNER && neededSlots[at] === 1);
+    return slot === -1 ? null : slot;
   }
 
   /** A node may not know its own address, so the address at which it has answered counts. */

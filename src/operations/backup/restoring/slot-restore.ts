@@ -1,0 +1,233 @@
+/**
+ * Restores the keys of some slots into a cluster that keeps serving. Only the masters of these slots get commands.
+ *
+ * It overwrites no key, so it needs no marker: a repetition adds what is still missing.
+ */
+import type { Platform } from '../../../base/platform/platform.js';
+import { BytesSet } from '../../../base/resp/bytes-map.js';
+import type { SlotMask } from '../../../client/slot-owners.js';
+import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
+import { counted } from '../../monitoring/format.js';
+import { formatMoment } from '../listing/overview.js';
+import { findMasters } from '../taking/masters.js';
+import { Attempts, closing } from './attempts.js';
+import { asChecked, Contents, slotMask, walk, type Dataset, type Selection } from './dataset.js';
+import { unfit } from './errors.js';
+import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { MissingKeySender, STAGING_PREFIX } from './missing-key-sender.js';
+import { waitForReplicas } from './replica-wait.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import {
+  acceptedVersions,
+  bytesOfKeys,
+  checkDataset,
+  checkMaster,
+  checkRoom,
+  checkWritable,
+  countLibraries,
+  keyBytesAt,
+  maxPayloadBytesOf,
+  Needs,
+  refuseEvictions,
+  scanKeys,
+  warnOfLostShards,
+} from './target-checks.js';
+import { textOf, type TargetLink } from './target-link.js';
+import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
+
+/** A key of this size is not sent if the target had it during the check. */
+const MIN_SKIPPED_BYTES = 64 * 1024;
+
+/** The keys of the backup that the target has already. */
+interface Overlap {
+  keys: number;
+  readonly largeKeys: BytesSet;
+  /** For each master, the share of its part of the backup that it lacks. */
+  readonly missingShares: Map<TargetLink, number>;
+}
+
+export class SlotRestore {
+  /** Whether the target may have been changed. */
+  hasWritten = false;
+  readonly isMarked = false;
+  private readonly target: RestoreTarget;
+  private readonly selection: Selection;
+
+  constructor(
+    private readonly platform: Platform,
+    target: RestoreTarget,
+    private readonly slots: SlotMask,
+    private readonly request: RestoreRequest,
+    private readonly observer: RestoreObserver,
+  ) {
+    this.target = { ...target, slots };
+    this.selection = { pattern: request.pattern, slots, nowMs: platform.clock.nowMs() };
+  }
+
+  /** @throws RestoreError, BackupError */
+  async run(): Promise<RestoreResult> {
+    if (this.target.mode !== 'cluster')
+      unfit('--slots needs a sharded group or a cluster, and the target is neither');
+    return await closing(await findMasters(this.platform, this.target), (finder) =>
+      this.checkAndWrite(finder),
+    );
+  }
+
+  private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
+    const { request, observer, selection } = this;
+    const needs = await closing(await Masters.open(finder, this.target), async (masters) => {
+      const versions = await acceptedVersions(masters);
+      return new Needs(versions, true, selection.nowMs, undefined, await maxPayloadBytesOf(masters));
+    });
+    const dataset = await this.openDataset();
+    const { contents } = needs;
+    await checkDataset(request, observer, dataset, selection, (entry) => needs.add(entry), contents);
+    const attempts = new Attempts(this.platform, finder, this.target, observer);
+    return await closing(await attempts.open(), async (masters) => {
+      if ((await masters.each(({ link }) => countLibraries(link))).every((count) => count > 0))
+        contents.functions.clear();
+      await this.checkRights(masters, dataset, needs);
+      await masters.each((master) => checkMaster(master, needs));
+      let presentKeys = 0;
+      await masters.each(({ link }) => this.scan(link, ({ length }) => (presentKeys += length)));
+      const overlap = await this.findOverlap(masters, request.replaces || presentKeys === 0 ? null : dataset);
+      await masters.each((master) => this.checkMemory(masters, master, needs, overlap));
+      const keptKeys = request.isDryRun
+        ? overlap.keys
+        : await attempts.run(masters, (opened) => this.write(opened, dataset, needs, overlap));
+      return {
+        timeMs: dataset.timeMs,
+        contents,
+        targets: masters.all.map(({ link }) => link.name),
+        replacedKeys: request.replaces ? presentKeys : 0,
+        keptKeys,
+        isRepeated: false,
+      };
+    });
+  }
+
+  /** A running backup goes on after a shard was emptied, so the latest restore point may lack the very keys that are wanted. */
+  private async openDataset(): Promise<Dataset> {
+    const { slots, observer } = this;
+    const { source, untilMs } = this.request;
+    const latest = await source.open(untilMs, slots);
+    if (untilMs !== null) return latest;
+    const shards = (latest.lostShards ?? []).map((shard) => ({ shard, mask: slotMask(shard.slots) }));
+    const overlapping = shards.filter(({ mask }) =>
+      slots.some((isWanted, slot) => isWanted === 1 && mask[slot] === 1),
+    );
+    const countKeys = async (dataset: Dataset): Promise<number> =>
+      (await walk(dataset, { ...this.selection, pattern: null }, { onEntry: () => undefined })).keys;
+    let latestKeys: number | null = null;
+    for (const { shard, mask } of overlapping.toReversed()) {
+      // The slots of intact shards must not go back in time unasked.
+      if (slots.some((isWanted, slot) => isWanted > mask[slot])) continue;
+      latestKeys ??= await countKeys(latest);
+      const earlier = await source.open(shard.lastMs, slots);
+      const earlierKeys = await countKeys(earlier);
+      if (earlierKeys <= 2 * latestKeys) continue;
+      observer.onWarning(
+        `The shard of these slots came back without its data. Its last restore point is ${formatMoment(shard.lastMs)}, with ` +
+          `${counted(earlierKeys, 'key')}, and the latest one has ${latestKeys}. Using the former; --until chooses another.`,
+      );
+      return earlier;
+    }
+    warnOfLostShards(
+      overlapping.map(({ shard }) => shard),
+      observer,
+    );
+    return latest;
+  }
+
+  private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
+    // Only the values that need several commands have added some so far.
+    if (needs.commands.size > 0) needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
+    if (needs.contents.functions.size > 0) needs.addCommand('FUNCTION', 'RESTORE', '');
+    needs.addCommand('SET', SOME_KEY, '');
+    needs.addCommand('DEL', SOME_KEY);
+    needs.addCommand('UNLINK', SOME_KEY);
+    await masters.each((master) => checkCommands(master, [...needs.commands.values()]));
+    if (!(await masters.each(hasKeyPatterns)).includes(true)) return;
+    await checkDatasetKeys(masters, asChecked(dataset), this.selection);
+    if (this.request.replaces)
+      await masters.each(({ link }) => this.scan(link, (keys) => checkKeys(link, keys)));
+  }
+
+  /** @param dataset null if the target will have none of its keys */
+  private async findOverlap(masters: Masters, dataset: Dataset | null): Promise<Overlap> {
+    const overlap: Overlap = { keys: 0, largeKeys: new BytesSet(), missingShares: new Map() };
+    if (dataset === null) return overlap;
+    const tallies = new Map(
+      masters.all.map(({ link }) => [
+        link,
+        { waiting: [] as { key: string; sizeBytes: number }[], allBytes: 0, missingBytes: 0 },
+      ]),
+    );
+    const ask = async ({ link }: Master): Promise<void> => {
+      const tally = tallies.get(link)!;
+      const entries = tally.waiting.splice(0);
+      const replies = await link.askAll([...entries.map(({ key }) => ['EXISTS', key]), ['PING']]);
+      for (const [at, { key, sizeBytes }] of entries.entries()) {
+        if (replies[at].type === 'error') throw link.refusal(textOf(replies[at]), 'EXISTS');
+        const exists = textOf(replies[at]) === '1';
+        tally.allBytes += sizeBytes;
+        if (exists) overlap.keys++;
+        else tally.missingBytes += sizeBytes;
+        if (exists && sizeBytes >= MIN_SKIPPED_BYTES) overlap.largeKeys.add(key);
+      }
+      overlap.missingShares.set(link, tally.missingBytes / Math.max(1, tally.allBytes));
+    };
+    await walk(asChecked(dataset), this.selection, {
+      onEntry: ({ keyText: key, start, end, stringBytes }) =>
+        tallies
+          .get(masters.linkOf(key))
+          ?.waiting.push({ key, sizeBytes: Math.max(end - start, stringBytes) }),
+      afterChunk: () => masters.each(ask),
+    });
+    return overlap;
+  }
+
+  private checkMemory(masters: Masters, master: Master, { memory }: Needs, overlap: Overlap): Promise<void> {
+    const { pattern, replaces } = this.request;
+    const keyBytes = keyBytesAt(masters, master, memory) * (overlap.missingShares.get(master.link) ?? 1);
+    return checkRoom(master, keyBytes, () =>
+      replaces ? bytesOfKeys(master.link, pattern ?? '*', this.slots) : 0,
+    );
+  }
+
+  /** Resolves to the number of keys that the masters had already. */
+  private async write(masters: Masters, dataset: Dataset, needs: Needs, overlap: Overlap): Promise<number> {
+    const { contents, conversion } = needs;
+    await masters.each(checkWritable);
+    this.hasWritten = true;
+    await masters.each((master) => this.prepare(master, contents));
+    const sent = new Contents();
+    const onProgress = (): void => this.observer.onProgress(sent, contents);
+    const sender = new MissingKeySender(masters, conversion, overlap.largeKeys, onProgress);
+    await walk(asChecked(dataset), this.selection, sender, sent);
+    await sender.finish();
+    await masters.expectNoFailover();
+    await masters.each(refuseEvictions);
+    await masters.each((master) => waitForReplicas(this.platform, master));
+    await masters.expectNoFailover();
+    return sender.keptKeys;
+  }
+
+  private async prepare(master: Master, { functions }: Contents): Promise<void> {
+    const { link } = master;
+    const unlink = (keys: readonly string[]): void => keys.forEach((key) => link.send(['UNLINK', key]));
+    // An interrupted restore may have left a part of a value.
+    await scanKeys(link, `${STAGING_PREFIX}*`, unlink, this.slots);
+    if (this.request.replaces) {
+      await this.scan(link, unlink);
+      await untilFreed(this.platform, master);
+    }
+    // A shard that was emptied has lost its functions too.
+    if (functions.size > 0 && (await countLibraries(link)) === 0)
+      await link.call('FUNCTION', 'RESTORE', encodeFunctionsPayload([...functions.values()]).latin1Slice());
+  }
+
+  private scan(link: TargetLink, onKeys: (keys: string[]) => unknown): Promise<void> {
+    return scanKeys(link, this.request.pattern ?? '*', onKeys, this.slots);
+  }
+}
