@@ -1,5 +1,6 @@
 /** The files of one server: in its member's directory, or in that of its shard. */
 import { basename, dirname, join } from 'node:path';
+import { maxOf } from '../../base/platform/arrays.js';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
@@ -95,6 +96,20 @@ export class ServerFiles {
       .listDirectorySync(logDirectory)
       .filter((name) => name.startsWith(basename(manifestFile, '.manifest')))
       .map((name) => join(logDirectory, name));
+  }
+
+  /** The Unix time of the last change of the log; undefined if the disk does not tell. */
+  get lastWriteMs(): number | undefined {
+    try {
+      const timesMs = this.logPaths()
+        .filter((path) => LOG_FILE.test(path))
+        .flatMap((path) => this.disk.timesSync?.(path)?.modifiedMs ?? []);
+      return timesMs.length === 0 ? undefined : Math.max(0, Math.ceil(maxOf(timesMs)));
+    } catch (error) {
+      // The member's disk check reports the failure.
+      if (isSystemError(error)) return undefined;
+      throw error;
+    }
   }
 
   get hasSnapshot(): boolean {

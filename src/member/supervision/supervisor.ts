@@ -43,6 +43,7 @@ export class Supervisor {
   readonly fitness: FitnessController;
   readonly readiness: Readiness;
 
+  private lastWrite: { readonly offset: number; readonly atMs: number | undefined } | null = null;
   private readonly masterWatch: MasterWatch | null;
   private readonly busyRelay: BusyRelay;
   private readonly masterLog: MasterLog;
@@ -190,6 +191,10 @@ export class Supervisor {
 
   private describeDataset(view: OwnServer): ServerReport['dataset'] {
     const keyCount = keyCountIn(view);
-    return view.shared.wait === undefined || keyCount === undefined ? undefined : { keyCount };
+    const { wait, offset } = view.shared;
+    if (wait === undefined || keyCount === undefined) return undefined;
+    if (this.lastWrite?.offset !== offset)
+      this.lastWrite = { offset, atMs: this.context.serverFiles.lastWriteMs };
+    return { keyCount, lastWriteMs: this.lastWrite.atMs };
   }
 }

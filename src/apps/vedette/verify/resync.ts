@@ -7,6 +7,7 @@ import type { Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
+import { counted } from '../../../operations/monitoring/format.js';
 import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
@@ -76,6 +77,7 @@ async function resyncServer(
     (each) => each !== name && !unanswered.includes(each) && !(hasMajority && differing.includes(each)),
   );
   if (sources.length === 0) throw new ServeError('REFUSED', 'no other member is in sync');
+  screen.line(describeExtent(name, before));
   if (!sources.some((each) => each === master)) {
     if (master !== name)
       throw new ServeError(
@@ -89,6 +91,14 @@ async function resyncServer(
   await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
   const delayed = await untilInSync(access, own, RESYNC_LIMIT_MS);
   if (delayed !== null) throw new ServeError('NO_ANSWER', `${name} has not caught up: ${delayed}`);
+}
+
+function describeExtent(name: MemberName, result: ShardResult): string {
+  const { differences, hasMoreDifferences } = result;
+  if (namesIn(result).differing.length === 0)
+    return `The data of ${name} equal those of the members that answer.`;
+  const keys = `${hasMoreDifferences ? 'more than ' : ''}${counted(new Set(differences.map(({ key }) => key)).size, 'key')}`;
+  return `The members differ in ${keys}. This discards the values that ${name} has for them.`;
 }
 
 async function switchOver(access: MemberAccess, master: Server, successor: MemberName): Promise<void> {
