@@ -3,9 +3,9 @@
  * `npm run test:release` continues, and `npm run release:check` knows what is missing. The gate writes them, and never reads them.
  */
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { filesDigest } from './build/files-digest.mjs';
 
 /** Its message is complete, so it is shown without a stack. */
 export class CheckoutError extends Error {}
@@ -25,9 +25,7 @@ export function wasEditedSince(root, timeMs) {
 
 /** The file for the results of a checkout. Any change of a file that git does not ignore gives another one. */
 export function resultsPathOf(root) {
-  const hash = createHash('sha256');
-  for (const path of sourceFiles(root)) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
-  return join(root, '.test-results', `${hash.digest('hex').slice(0, 16)}.tsv`);
+  return join(root, '.test-results', `${filesDigest(root, sourceFiles(root)).slice(0, 16)}.tsv`);
 }
 
 /** Appends a line with the file, `passed` or `failed`, and its CPU and wall time in seconds. */

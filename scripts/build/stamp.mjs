@@ -1,8 +1,8 @@
 /** Tells whether dist/ is a complete build of the present sources. Times of files cannot tell that. */
-import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { dist, root, write } from './dist.mjs';
+import { filesDigest } from './files-digest.mjs';
 
 const STAMP = 'build-stamp';
 const INPUTS = [
@@ -17,10 +17,7 @@ function inputsDigest() {
           .sort()
           .flatMap((name) => filesAt(`${path}/${name}`))
       : [path];
-  const hash = createHash('sha256');
-  for (const path of INPUTS.filter((input) => existsSync(join(root, input))).flatMap(filesAt))
-    hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
-  return hash.digest('hex');
+  return filesDigest(root, INPUTS.filter((input) => existsSync(join(root, input))).flatMap(filesAt));
 }
 
 /** Returns the last step of the build. */
