@@ -18,8 +18,9 @@ export class BackupError extends Error {
   constructor(
     readonly code: BackupErrorCode,
     message: string,
+    options?: ErrorOptions,
   ) {
-    super(message);
+    super(message, options);
   }
 }
 

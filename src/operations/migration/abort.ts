@@ -55,10 +55,9 @@ async function protectLastCopy(
     });
   } catch (thrown) {
     const { code, message } = asMigrationError(thrown);
-    // The step needs no login at the source, so a server that refuses one does not stop it.
-    if (code !== 'UNAVAILABLE')
-      return context.onEvent({ event: 'warning', text: `The source's keys were not checked: ${message}` });
-    loss = `The source does not answer (${message}). If it needs another address or TLS, give --from as for the other steps`;
+    const problem =
+      code === 'UNAVAILABLE' ? 'The source does not answer' : "The source's keys cannot be checked";
+    loss = `${problem} (${message}). If it needs a login, TLS or another address, give --from and the source's options as for the other steps`;
   }
   if (loss !== null)
     refuse(

@@ -1,7 +1,9 @@
 /** `cutover --source-lost`: makes sure that the recorded source is silent, and leaves the target with one complete copy. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { WireConnection } from '../../client/wire/wire-connection.js';
+import { ClientConnection } from '../../client/connection.js';
+import { ClientError } from '../../client/errors.js';
 import type { MigrationRecord } from '../../instance/migration/record.js';
+import { BackupError } from '../backup/errors.js';
 import type { MigrationContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import type { FenceOptions } from './fencing.js';
@@ -81,12 +83,27 @@ async function probe({ servers }: Side, address: HostAndPort): Promise<'answers'
     await servers.pipeline(address, [['PING']]);
     return 'answers';
   } catch (thrown) {
-    const { code, message } = asMigrationError(thrown);
-    if (code !== 'UNAVAILABLE') return 'answers';
-    if (!message.includes('No reply to')) return 'silent';
+    if (asMigrationError(thrown).code !== 'UNAVAILABLE') return 'answers';
+    const cause = thrown instanceof BackupError ? thrown.cause : undefined;
+    const hasTimedOut = cause instanceof ClientError && cause.code === 'TIMEOUT';
+    return hasTimedOut && (await acceptsConnections(servers, address)) ? 'stalled' : 'silent';
   }
-  return await WireConnection.open(servers.platform, address, servers.timeoutMs).then(
-    (connection) => (connection.close(), 'stalled'),
-    () => 'silent',
-  );
+}
+
+/** A stalled process completes no TLS handshake. */
+function acceptsConnections(
+  { platform, timeoutMs }: Side['servers'],
+  address: HostAndPort,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    const connection = new ClientConnection(platform, { address, connectTimeoutMs: 2 * timeoutMs });
+    const limit = platform.timers.after(timeoutMs, () => settle(connection.isShakingHands));
+    const settle = (isAccepted: boolean): void => {
+      resolve(isAccepted);
+      limit.cancel();
+      connection.close();
+    };
+    connection.on('ready', () => settle(true));
+    connection.on('close', () => settle(false));
+  });
 }

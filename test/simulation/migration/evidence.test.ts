@@ -186,6 +186,21 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     expect(call('t1', 'DBSIZE')).toBe(0);
   });
 
+  test('is not deleted by an abort that cannot log in at the source', async () => {
+    const { deployments, invariants, call, run } = migration();
+    await run(null, 'follow');
+    call('s1', 'ACL SETUSER reader on >right +@all ~*');
+    const loginWith = (password: string) => ({
+      from: `redis://reader:${password}@${deployments.addressOf('s1')}`,
+    });
+    call('s1', 'ACL SETUSER default -info');
+    for (const flags of [{ from: undefined }, loginWith('wrong')])
+      expect(await run(1, 'abort', flags)).toMatch(/cannot be checked.*--from.*--discard-copy/);
+    expect(call('t1', 'DBSIZE')).toBe(1500);
+    invariants.isAborting = true;
+    await run(0, 'abort', loginWith('right'));
+  });
+
   test('in the source is not replaced by a target that has lost most keys', async () => {
     const { call, run } = migration();
     await run(null, 'follow');
@@ -207,10 +222,13 @@ describe('a complete copy', { timeout: 60_000 }, () => {
   });
 
   test('is not opened while the source is only stalled', async () => {
-    const { world, run } = migration();
+    const { deployments, world, run } = migration();
     await run(null, 'follow');
     for (const name of ['s1', 's2']) world.pause(name);
-    expect(await run(1, 'cutover', { sourceLost: true })).toContain('may only be stalled');
+    for (const login of ['', 'redis://:secret@']) {
+      const from = login + deployments.addressOf('s1');
+      expect(await run(1, 'cutover', { sourceLost: true, from })).toContain('may only be stalled');
+    }
   });
 
   test('does not replace the later keys of a source that was fenced again', async () => {
@@ -332,3 +350,19 @@ describe('the fence', { timeout: 60_000 }, () => {
     },
   );
 });
+
+test(
+  'the check warns of a source that refuses EVAL_RO only if it can evict',
+  { timeout: 60_000 },
+  async () => {
+    const { call, run } = migration();
+    const usedBytes = Number(/used_memory:(\d+)/.exec(String(call('s1', 'INFO memory')))?.[1]);
+    call('s1', `CONFIG SET maxmemory ${2 * usedBytes}`);
+    call('s1', 'ACL SETUSER default -eval_ro');
+    expect(await run(0, 'check')).not.toContain('EVAL_RO');
+    call('s1', 'CONFIG SET maxmemory-policy allkeys-lru');
+    expect(await run(0, 'check')).toMatch(/can evict keys, and the source refuses EVAL_RO/);
+    call('s1', 'ACL SETUSER default +eval_ro');
+    expect(await run(0, 'check')).not.toContain('EVAL_RO');
+  },
+);

@@ -1,7 +1,7 @@
 /** The rules of a random migration. They read the servers' memory, and know only what the clients and the faults have done. */
 import type { Deployments } from './deployments.js';
 
-export type Rule = 'one-writable-side' | 'complete-copy' | 'true-verification' | 'way-out';
+export type Rule = 'one-writable-side' | 'complete-copy' | 'true-verification' | 'true-refusal' | 'way-out';
 
 export class Violation extends Error {
   constructor(
@@ -81,6 +81,17 @@ export class Invariants {
             `${key} is ${value}, but ${laterTarget.get(key)} in the target`,
           );
     };
+  }
+
+  /** The reason for which an abort keeps the copy must be true. The operator has given it the right source. */
+  checkRefusalOfAbort(message: string): void {
+    const { deployments } = this;
+    const copy = deployments.keysOf('target');
+    const source = deployments.dataAt(deployments.masters('source'));
+    const isTrue = message.includes('The source does not answer')
+      ? deployments.running('source').length < deployments.names.source.length
+      : message.includes("of the copy's keys") && missing(copy, source).length > 0;
+    if (!isTrue) throw new Violation('true-refusal', message);
   }
 
   /** A fault or the operator has destroyed all keys but these. */

@@ -208,7 +208,7 @@ class RandomMigration {
     (await operator.finish(operator.start(step, { ...flags, ...sourceLost }))).kill();
   }
 
-  /** The abort has the consent to delete the copy, so this operator first makes sure that the source has the data. */
+  /** An abort tolerates a small loss, so this operator first makes sure that the source has the data. */
   private async abort(isInterrupted: boolean): Promise<void> {
     const { deployments, operator, invariants } = this;
     operator.killAll();
@@ -219,11 +219,15 @@ class RandomMigration {
       invariants.secured.clear();
       [invariants.isMigrating, invariants.isAborting] = [false, true];
     }
-    const start = (): RunningStep => operator.start('abort', { discardCopy: true });
+    const start = (): RunningStep => operator.start('abort');
     const running = start();
     if (isInterrupted) await operator.pass(this.random.integer(60));
     if (isInterrupted) running.kill();
-    await operator.finish(running.isAlive || running.status !== null ? running : start());
+    const { output } = await operator.finish(running.isAlive || running.status !== null ? running : start());
+    if (output.includes('--discard-copy')) {
+      invariants.checkRefusalOfAbort(output.replaceAll(/\s+/g, ' '));
+      await operator.finish(operator.start('abort', { discardCopy: true }));
+    }
     invariants.isAborting = false;
   }
 

@@ -44,7 +44,9 @@ export class Servers {
     const ask = (words: Words): Promise<Reply> =>
       new Promise((resolve, reject) => {
         const settle = (error: Error | null, reply: Reply): void =>
-          error === null ? resolve(reply) : reject(sourceError(address, systemErrorText(error)));
+          error === null
+            ? resolve(reply)
+            : reject(sourceError(address, systemErrorText(error), { cause: error }));
         connection.ask(words, settle, timeoutMs);
       });
     return await Promise.all(commands.map(ask));
@@ -91,6 +93,6 @@ export class Servers {
   }
 }
 
-export function sourceError(address: HostAndPort, reason: string): BackupError {
-  return new BackupError('SOURCE', `${formatAddress(address)}: ${printable(reason)}`);
+export function sourceError(address: HostAndPort, reason: string, options?: ErrorOptions): BackupError {
+  return new BackupError('SOURCE', `${formatAddress(address)}: ${printable(reason)}`, options);
 }

@@ -26,6 +26,7 @@ const SENT = {
 /** These are harmless too. They are queued if possible, because a server allocates statistics for each command that it runs. */
 const SPARED = {
   SELECT: ['SELECT', '?'],
+  EVAL_RO: ['EVAL_RO', 'return', '-1'],
   FLUSHDB: ['FLUSHDB', '?'],
   FLUSHALL: ['FLUSHALL', '?'],
   BGSAVE: ['BGSAVE', '?'],

@@ -21,7 +21,7 @@ import {
 export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
 
 /** A rollback does not usually send these to the source. */
-const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL'];
+const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO'];
 
 /** @throws MigrationError */
 export async function rehearse(

@@ -10,6 +10,7 @@ import { printable } from '../../monitoring/reading/member-text.js';
 import { Census } from '../source/census.js';
 import { hasForeignFence, isFenced } from '../source/fence.js';
 import { describeProblems } from '../source/inventory.js';
+import { wholeReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/differences.js';
 import { countedBytes, memoryProblem } from './capacity.js';
 import type { Facts } from './facts.js';
@@ -262,6 +263,23 @@ const sourceMemory: Rule = function* ({ inventory, shards }) {
   }
 };
 
+/** A source that evicts must measure the pieces of a large value with a script (source/bounded-reply.ts). */
+const unmeasuredValues: Rule = function* ({ inventory, shards, denials }) {
+  const denied = describeDenials(denials, ['EVAL_RO']);
+  if (denied === null) return;
+  for (const { name, info } of inventory.servers.slice(0, shards.masters.length)) {
+    const [limitBytes, usedBytes] = [Number(info.get('maxmemory')), countedBytes(info)];
+    const evicts = limitBytes > 0 && info.get('maxmemory_policy') !== 'noeviction';
+    const maxBytes = wholeReplyBytes(limitBytes - usedBytes);
+    if (evicts && usedBytes > maxBytes)
+      yield finding(
+        'warning',
+        'permissions',
+        `${name} can evict keys, and the source refuses ${denied}. \`verify\` and \`copy\` need that for values above ${formatBytes(maxBytes)}. Allow it, or raise maxmemory there.`,
+      );
+  }
+};
+
 const usersAndSettings: Rule = function* ({ access: { subjects, remarks } }) {
   for (const remark of remarks) yield finding('warning', 'access', remark);
   if (subjects.length > 0)
@@ -315,6 +333,7 @@ const RULES = [
   sourceState,
   memory,
   sourceMemory,
+  unmeasuredValues,
   types,
   commandUse,
   slowCommands,

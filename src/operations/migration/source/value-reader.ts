@@ -50,6 +50,11 @@ export function restoreCommands(key: string, dump: DumpedKey): Words[] {
   return [['UNLINK', key], ...dump.commands, ...(expiresAt === '-1' ? [] : [['PEXPIREAT', key, expiresAt]])];
 }
 
+/** The largest reply that a server with this much free memory can give without evicting keys. */
+export function wholeReplyBytes(freeBytes: number): number {
+  return Math.max(SMALL_ELEMENT_BYTES, Math.floor(freeBytes * SHARE_OF_FREE_MEMORY));
+}
+
 export class ValueReader {
   private freeBytes = Infinity;
   private usedBytes = 0;
@@ -75,7 +80,7 @@ export class ValueReader {
 
   /** The bound for a reply that cannot be split, on a server that evicts. */
   private get wholeBytes(): number {
-    return Math.max(SMALL_ELEMENT_BYTES, Math.floor(this.freeBytes * SHARE_OF_FREE_MEMORY));
+    return wholeReplyBytes(this.freeBytes);
   }
 
   /** Whether some value may be too large for a server that evicts. */
