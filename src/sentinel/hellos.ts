@@ -15,6 +15,9 @@ import type { Sentinel } from './sentinel.js';
 
 /** A probation lasts for so many periods of hellos. */
 const PROBATION_HELLOS = 3;
+/** For each master. Every peer costs a connection and a line in the configuration file. */
+const MAX_UNVERIFIED_PEERS = 256;
+const LOG_GAP_MS = 60_000;
 
 /** The parts of the sentinel that hellos use. */
 export type HelloContext = Pick<
@@ -47,6 +50,7 @@ export type HelloContext = Pick<
 export class Hellos {
   /** The last malformed hello. Its repetitions are not logged. */
   #loggedRefusal = '';
+  #loggedLimitMs = -Infinity;
 
   constructor(private readonly sentinel: HelloContext) {}
 
@@ -139,10 +143,20 @@ export class Hellos {
     if (disputed !== undefined) disputed.undisputedSinceMs = this.sentinel.nowMs();
     this.sentinel.senderChecks.check(master, hello, sender, (trust) => {
       const before = master.peers.get(hello.runId);
+      if (before === undefined && trust !== 'verified' && !this.#hasRoomFor(master, sender))
+        return this.#logLimit(master);
       const peer = this.#findOrAddPeer(master, hello, sender);
       if (peer !== before || trust === 'verified') peer.trust = trust;
       this.#process(master, hello, peer);
     });
+  }
+
+  /** A sender at the address of a peer replaces that peer. */
+  #hasRoomFor(master: MonitoredMaster, sender: InstanceAddress): boolean {
+    const others = [...master.peers.values()].filter(
+      ({ trust, address }) => trust !== 'verified' && !sameAddress(address, sender),
+    );
+    return others.length < MAX_UNVERIFIED_PEERS;
   }
 
   /** A replica that catches up repeats old hellos. One from this sentinel's own address would make it count its vote twice. */
@@ -290,6 +304,16 @@ export class Hellos {
       master: master.reference,
       peer: peer.reference,
     });
+  }
+
+  #logLimit({ name }: MonitoredMaster): void {
+    const nowMs = this.sentinel.nowMs();
+    if (nowMs - this.#loggedLimitMs < LOG_GAP_MS) return;
+    this.#loggedLimitMs = nowMs;
+    this.sentinel.log.warning(
+      `${name} has ${MAX_UNVERIFIED_PEERS} unverified sentinels, so the hellos of further ones are ignored. ` +
+        `If they are forged, deny applications the channel ${HELLO_CHANNEL} and run SENTINEL RESET.`,
+    );
   }
 
   #logRefusal(payload: string): void {

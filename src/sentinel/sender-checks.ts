@@ -117,7 +117,8 @@ export class SenderChecks {
           (!isAtAddress || known.address.ip === ip)
         )
           return;
-        admit(trust === 'verified' && !isAtAddress ? 'probation' : trust);
+        if (this.#sharesName(master, runId)) admit('unverified');
+        else admit(trust === 'verified' && !isAtAddress ? 'probation' : trust);
       };
       if (user === ownUser || user === '') admitAtAddress('verified');
       else
@@ -126,6 +127,14 @@ export class SenderChecks {
           else if (isDenial(reply)) admitAtAddress('unverified');
         });
     }
+  }
+
+  /** The name of a subscription has only the beginning of an id, so it would vouch for any number of forged ids. */
+  #sharesName(master: MonitoredMaster, runId: NodeId): boolean {
+    const name = clientNameOf(runId);
+    return [this.sentinel.myId, ...master.peers.keys()].some(
+      (id) => id !== runId && clientNameOf(id) === name,
+    );
   }
 }
 

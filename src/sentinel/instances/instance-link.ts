@@ -163,9 +163,10 @@ export class InstanceLink {
     return this.isUp && (!this.#parts.subscribes || this.#subscribed);
   }
 
-  /** Whether a process has listened at the address since then. That of a busy server does, although it does not answer. */
+  /** Whether a process has listened at the address since then. That of a busy server does, although it neither answers nor completes a TLS handshake. */
   hasListenedSince(timeMs: number): boolean {
-    return this.isUp || Math.max(this.#acceptedMs, this.#brokenMs) >= timeMs;
+    const isAccepted = this.isUp || this.#command.link?.isShakingHands === true;
+    return isAccepted || Math.max(this.#acceptedMs, this.#brokenMs) >= timeMs;
   }
 
   /** When the present subscription was opened; -Infinity while it is not confirmed. */
@@ -378,6 +379,7 @@ export class InstanceLink {
 
   #giveUpIfDead(channel: Channel, deadMs: number, nowMs: number): void {
     if (channel.link === null || nowMs < this.#channelDueMs(channel, deadMs)) return;
+    if (channel.link.isShakingHands) this.#acceptedMs = nowMs;
     channel.link.close();
     this.#lost(channel, null);
   }
