@@ -108,7 +108,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: null,
-      credentials,
+      credentialsAt: () => credentials,
       timeoutMs,
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,

@@ -218,6 +218,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.postponed = postponed;
     this.link.send(first[0], (reply) => {
       const isRefused = reply instanceof ReplyError;
+      if (!isRefused && first[0][0] === 'AUTH') this.options.onAccepted?.();
       const rest = isRefused ? setupCommands({ ...this.options, password: formerPassword }) : first.slice(1);
       this.postponed = null;
       this.sendSetup(rest);
@@ -236,7 +237,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
           if ((args[0] === 'AUTH' || args[0] === 'HELLO') && this.options.isOptional) refusal = reply;
           else if (args[0] !== 'PING') return this.close(reply);
           else if (refusal !== null && DENIALS.has(reply.code)) return this.close(refusal);
-        }
+        } else if (args[0] === 'AUTH') this.options.onAccepted?.();
         if (index === first.length - 1) this.becomeReady();
       });
     });

@@ -18,6 +18,8 @@ export interface Credentials {
   readonly isOptional?: true;
   /** For CLIENT SETNAME. A user that may not set it is served without a name. */
   readonly clientName?: string;
+  /** @internal Called when a server has accepted the password of AUTH. */
+  readonly onAccepted?: () => void;
 }
 
 export const passwordOption: OptionReader<Password> = {

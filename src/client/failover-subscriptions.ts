@@ -24,7 +24,7 @@ export interface SubscriptionOptions {
   readonly platform: ClientPlatform;
   /** Null: the failovers of all masters. */
   readonly masterName: string | null;
-  readonly credentials: Credentials;
+  readonly credentialsAt: (server: HostAndPort) => Credentials;
   /** Default: the channels that tell of a new master. */
   readonly channels?: readonly string[];
   /** The number of servers to subscribe at. Default: two. */
@@ -124,11 +124,11 @@ class Subscription {
     private readonly options: SubscriptionOptions,
     onFailure: (reason: Error | null) => void,
   ) {
-    const { platform, credentials, timeoutMs } = options;
+    const { platform, credentialsAt, timeoutMs } = options;
     this.channels = options.channels ?? [SWITCH_CHANNEL, PROMOTION_CHANNEL];
     this.connection = new ClientConnection(platform, {
       address,
-      ...credentials,
+      ...credentialsAt(address),
       connectTimeoutMs: timeoutMs,
     });
     this.subscribeDeadline = this.connection.closeAfter(timeoutMs, this.silence);

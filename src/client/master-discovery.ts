@@ -9,7 +9,8 @@
  * - Configured sentinels stay in the list for ever. Discovered ones are added.
  * - An answer with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect
  *   clients. A majority of sentinels that were set up anew is followed.
- * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts).
+ * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts), and does not
+ *   get that password itself unless the configured sentinels need it (sentinel-logins.ts).
  * - A newer answer ends the use of the old master at once, before the new master is verified.
  */
 import { bytesFromText } from '../base/resp/ascii.js';
@@ -34,6 +35,7 @@ import { QueryPool } from './query-pool.js';
 import type { Reply } from './reply.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
 import { SentinelList } from './sentinel-list.js';
+import { SentinelLogins } from './sentinel-logins.js';
 import { SentinelQuery } from './sentinel-query.js';
 import { tls, withTls, type TlsOptions } from './tls-options.js';
 
@@ -65,6 +67,8 @@ const OPTIONS: OptionReaders<MasterDiscoveryOptions> = {
 };
 
 export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
+  /** @internal For further connections to the sentinels. */
+  readonly sentinelLogins: SentinelLogins;
   private readonly options: MasterDiscoveryOptions;
   private readonly list: SentinelList;
   private readonly queries: QueryPool<SentinelQuery>;
@@ -88,11 +92,12 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   constructor(...args: DiscoveryArguments<MasterDiscoveryOptions>) {
     const [machine, given] = platformAndOptions(args);
     const options = readOptions('MasterDiscovery', given, OPTIONS);
-    super(
-      withTls(machine, options.tls),
-      credentialsFromText(options.masterUsername, options.masterPassword, options.optionalLogin),
-      options,
+    const masterLogin = credentialsFromText(
+      options.masterUsername,
+      options.masterPassword,
+      options.optionalLogin,
     );
+    super(withTls(machine, options.tls), masterLogin, options);
     if (options.sentinels.length === 0) throw new TypeError('discovery needs at least one sentinel');
     this.options = options;
     this.masterName = bytesFromText(options.name);
@@ -101,17 +106,21 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
       options.sentinelPassword,
       options.optionalLogin,
     );
+    this.sentinelLogins = new SentinelLogins(options.sentinels, credentials, masterLogin);
+    const credentialsAt = (address: HostAndPort): Credentials => this.sentinelLogins.at(address);
     const timeoutMs = options.sentinelTimeoutMs ?? 500;
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
     this.newest = new NewestConfiguration(machine.timers);
     this.list = new SentinelList(options.sentinels, machine.ignoresSentinelPeers);
     this.confirmed = options.masterPassword === undefined ? null : new ConfirmedServers();
-    this.queries = new QueryPool((address) => new SentinelQuery(platform, address, credentials, timeoutMs));
+    this.queries = new QueryPool(
+      (address) => new SentinelQuery(platform, address, credentialsAt(address), timeoutMs),
+    );
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: this.masterName,
-      credentials,
+      credentialsAt,
       timeoutMs,
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,

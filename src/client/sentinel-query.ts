@@ -66,6 +66,8 @@ export class SentinelQuery {
           if (error === null && replies.length < commands.length) return;
           answered = true;
           const result = error ?? readAnswer(this.connection.address, masterName, replies);
+          // The next connection may have a login (sentinel-logins.ts).
+          if (result instanceof ReplyError && result.code === 'NOAUTH') connection.close();
           if (isError(result)) callback(result, null);
           else callback(null, result);
         },

@@ -4,8 +4,8 @@
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
-import { credentialsFromText } from '../../client/credentials.js';
 import { FailoverSubscriptions, masterInHint } from '../../client/failover-subscriptions.js';
+import type { SentinelLogins } from '../../client/sentinel-logins.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import type { ProxyContext } from '../context.js';
 
@@ -36,16 +36,13 @@ export class FailoverNotices {
   constructor(
     { settings }: ProxyContext,
     platform: ClientPlatform,
+    logins: SentinelLogins,
     private readonly listener: NoticeListener,
   ) {
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: bytesFromText(settings.name),
-      credentials: credentialsFromText(
-        settings.sentinelUsername,
-        settings.sentinelPassword,
-        settings.optionalLogin,
-      ),
+      credentialsAt: (sentinel) => logins.at(sentinel),
       channels: [BEGUN, PROMOTED, ...ABORTED],
       count: Infinity,
       timeoutMs: INTERVAL_MS,

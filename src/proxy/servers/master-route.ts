@@ -228,7 +228,7 @@ export class MasterRoute implements Route, ServerWatcher {
       this.discoveryProblem = `${error.message}.`;
       if (!this.isFollowing) context.log.warning(error.message);
     });
-    const notices = new FailoverNotices(context, sentinelPlatform, {
+    const notices = new FailoverNotices(context, sentinelPlatform, discovery.sentinelLogins, {
       sentinels: () => discovery.sentinels,
       onBegun: (master) => this.beginHold(master),
       onAborted: () => this.endHold(),

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { MasterDiscovery } from '../../../src/client/master-discovery.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
+import { Monitor } from '../../../src/operations/monitoring/live/monitor.js';
 import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
 import { bulk, ScriptedInstance } from '../../support/scripted-instance.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
@@ -221,4 +222,95 @@ test('an address that the servers do not see is verified only if no hello contra
     group.forge(group.falseSentinel.host, group.sentinel('sentinel-2').myId);
   expect([trustOf('sentinel-2'), trustOf('sentinel-3')]).toEqual(['probation', 'verified']);
   expect(group.falseMaster.received).toEqual([]);
+});
+
+test('the subscription of a real sentinel does not verify a forged id with the same beginning', () => {
+  const group = new Deployment(RIGHTS['may list clients']);
+  const id = group.sentinel('sentinel-2').myId.slice(0, 8).padEnd(40, 'f');
+  for (let count = 0; count < 4; count++) group.forge(group.falseSentinel.host, id);
+  expect(SENTINELS.map((name) => group.masterAt(name))).toEqual(['server-1', 'server-1', 'server-1']);
+  expect(group.falseMaster.received).toEqual([]);
+});
+
+test('a flood of hellos adds a limited number of sentinels', () => {
+  const group = SentinelWorld.of(1, 1);
+  const master = `${MASTER_NAME},${group.address('server-1')},${SERVER_PORT},0`;
+  const hello = (port: number, id: number): unknown =>
+    group.call(
+      'sentinel-1',
+      'PUBLISH',
+      CHANNEL,
+      `10.9.9.9,${port},${String(id).padStart(40, 'f')},0,${master}`,
+    );
+  for (let port = 1; port <= 270; port++) hello(port, port);
+  hello(1, 1000);
+  const ids = [...group.sentinel('sentinel-1').masters.get(MASTER_NAME)!.peers.keys()];
+  expect([ids.length, ids.at(-1)?.slice(-4)]).toEqual([256, '1000']);
+  expect(group.linesOf('sentinel-1').filter((line) => line.includes('unverified sentinels'))).toHaveLength(1);
+});
+
+describe.each([undefined, 'default', 'client'])("the servers' login with the user %s", (username) => {
+  const seedOf = (group: Deployment) => ({ host: group.address('sentinel-1'), port: SENTINEL_PORT });
+
+  /** Counts the sentinels that answer a monitor, and resolves the master after the configured sentinel has ended. */
+  async function watch(group: Deployment): Promise<{ monitored: number; isResolved: boolean }> {
+    const machine = group.virtualWorld.createProcess('tools');
+    const pass = async (durationMs: number): Promise<void> => {
+      for (let passedMs = 0; passedMs < durationMs; passedMs += 50) {
+        group.advance(50);
+        await new Promise(setImmediate);
+      }
+    };
+    const credentials = { username, password: SECRET };
+    const seeds = [seedOf(group)];
+    const logins = { serverCredentials: credentials, sentinelCredentials: credentials };
+    const monitor = new Monitor(
+      machine,
+      { mode: 'sentinel', seeds, name: null, ...logins, timeoutMs: 1000 },
+      [],
+    );
+    const discovery = new MasterDiscovery(machine, {
+      ...{ sentinels: seeds, name: MASTER_NAME, optionalLogin: true },
+      ...{
+        masterUsername: username,
+        masterPassword: SECRET,
+        sentinelUsername: username,
+        sentinelPassword: SECRET,
+      },
+    });
+    const started = monitor.start();
+    discovery.start();
+    await pass(3000);
+    await started;
+    const readings = [...monitor.survey.readings.byAddress.values()];
+    const monitored = readings.filter(({ kind, answer }) => kind === 'sentinel' && answer !== null).length;
+    group.kill('sentinel-1');
+    discovery.askFirst({ host: group.falseSentinel.host, port: SENTINEL_PORT });
+    const resolved = discovery.resolve().then(
+      () => true,
+      () => false,
+    );
+    await pass(1500);
+    monitor.stop();
+    discovery.stop();
+    return { monitored, isResolved: await resolved };
+  }
+
+  test('does not reach a discovered sentinel if the configured one needs none', async () => {
+    const group = new Deployment(RIGHTS['may not list clients']);
+    group.forge(group.falseSentinel.host, FORGED_ID);
+    expect(await watch(group)).toEqual({ monitored: 4, isResolved: true });
+    expect(group.falseSentinel.commands('SUBSCRIBE')).not.toEqual([]);
+    expect(group.falseSentinel.commands('AUTH')).toEqual([]);
+  });
+
+  test('reaches the discovered sentinels if the configured one needs it', async () => {
+    const group = new Deployment(RIGHTS['may list clients']);
+    for (const name of SENTINELS) {
+      group.call(name, 'SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', SECRET);
+      group.call(name, 'ACL', 'SETUSER', 'client', 'on', `>${SECRET}`, '+@all', '&*');
+      group.call(name, 'ACL', 'SETUSER', 'default', `>${SECRET}`);
+    }
+    expect(await watch(group)).toEqual({ monitored: 3, isResolved: true });
+  });
 });

@@ -67,7 +67,7 @@ export class LocalObserver extends Observer {
     const machine = { ...topology.forClients(), clock: platform.clock };
     super(machine, {
       mode: name === undefined ? 'cluster' : 'sentinel',
-      credentials: credentialsFromText(undefined, name === undefined ? password : undefined),
+      credentialsAt: () => credentialsFromText(undefined, name === undefined ? password : undefined),
       voters: () => new Map(voters.map(({ announced, address }) => [formatAddress(announced), address])),
     });
     if (name === undefined) {

@@ -41,9 +41,14 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     private readonly chronicle = new Chronicle(),
   ) {
     super();
-    const { mode, sentinelCredentials, serverCredentials } = target;
-    const credentials = mode === 'sentinel' ? sentinelCredentials : serverCredentials;
-    this.observer = observer ?? new Observer(platform, { mode, credentials, voters: () => this.voters() });
+    const { mode } = target;
+    this.observer =
+      observer ??
+      new Observer(platform, {
+        mode,
+        credentialsAt: (voter) => this.survey.credentialsAt(voter, mode === 'sentinel' ? 'sentinel' : 'node'),
+        voters: () => this.voters(),
+      });
     this.survey = new Survey(platform, target);
     this.status = assess(this.survey.readings, cli);
   }

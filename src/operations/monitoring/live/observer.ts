@@ -24,7 +24,7 @@ const RETRY_DELAY_MS = 200;
 
 export interface ObservedTopology {
   readonly mode: Mode;
-  readonly credentials: Credentials;
+  credentialsAt(voter: HostAndPort): Credentials;
   /** The sentinels or the nodes: where to connect, by the addresses under which they are known. */
   voters(): ReadonlyMap<string, HostAndPort>;
 }
@@ -50,9 +50,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: null,
-      get credentials() {
-        return { ...observed.credentials, isOptional: true as const };
-      },
+      credentialsAt: (voter) => ({ ...observed.credentialsAt(voter), isOptional: true }),
       channels: observed.mode === 'sentinel' ? SENTINEL_CHANNELS : [FAILOVER_CHANNEL],
       count: Infinity,
       timeoutMs: SUBSCRIBING_LIMIT_MS,

@@ -87,11 +87,12 @@ export class Probe {
     });
     const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
     // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
-    const closeIfRefused = (_error: Error | null, reply: Reply): void => {
+    const onLoginReply = (_error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && (reply.code === 'DENIED' || FULL.test(reply.message)))
         connection.close(reply);
+      else if (reply === 'OK') credentials.onAccepted?.();
     };
-    if (login !== null) connection.ask(login, closeIfRefused);
+    if (login !== null) connection.ask(login, onLoginReply);
     return connection;
   }
 

@@ -2,13 +2,14 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Credentials } from '../../../client/credentials.js';
+import { SentinelLogins } from '../../../client/sentinel-logins.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { MembersLoad } from '../load/sample.js';
 import type { BackupReport } from '../model/backup.js';
 import type { OverloadReport } from '../model/overload.js';
 import { describeStall, type StallReport } from '../model/stall.js';
-import { addressIn, listedReplicas, printable } from './member-text.js';
+import { addressIn, listedReplicas, partsOf, printable } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type {
   Answer,
@@ -60,12 +61,18 @@ export class Survey extends EventEmitter<SurveyEvents> {
   readonly probes = new Map<string, Probe>();
   isClosed = false;
   private readonly seeds: readonly string[];
+  private readonly sentinelLogins: SentinelLogins;
 
   constructor(
     private readonly platform: ProbePlatform,
     readonly target: Target,
   ) {
     super();
+    this.sentinelLogins = new SentinelLogins(
+      target.seeds,
+      target.sentinelCredentials,
+      target.serverCredentials,
+    );
     this.seeds = [...new Set(target.seeds.map(formatAddress))];
     for (const seed of this.seeds) this.add(seed, target.mode === 'sentinel' ? 'sentinel' : 'node');
     for (const [address, kind] of this.listed) if (!this.probes.has(address)) this.add(address, kind);
@@ -147,6 +154,12 @@ export class Survey extends EventEmitter<SurveyEvents> {
     }
   }
 
+  credentialsAt(address: HostAndPort, kind: MemberKind): Credentials {
+    const { serverCredentials, sentinelCredentials } = this.target;
+    if (kind !== 'sentinel') return serverCredentials;
+    return this.guardsPassword ? this.sentinelLogins.at(address) : sentinelCredentials;
+  }
+
   close(): void {
     this.isClosed = true;
     for (const probe of this.probes.values()) probe.close();
@@ -217,11 +230,11 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 
   private add(address: string, kind: MemberKind): Probe {
-    const { sentinelCredentials, serverCredentials, timeoutMs } = this.target;
+    const { timeoutMs } = this.target;
     const probe: Probe = new Probe(this.platform, {
       address,
       kind,
-      credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
+      credentials: this.credentialsAt(partsOf(address), kind),
       masterName: this.target.name,
       isOnlyRead: kind === 'sentinel' && this.target.served?.roster?.().electsByItself,
       clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
