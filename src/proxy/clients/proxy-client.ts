@@ -26,11 +26,15 @@ import { AcceptedClient } from './accepted-client.js';
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
 /** A client that has left replies unread for so many ticks may be stuck in its own write. */
 const STUCK_TICKS = 2;
+/** A close shows only behind the input, so this much more is read while the server takes none (links/unsent-writes.ts). */
+const READ_AHEAD_BYTES = 256 * 1024;
 
 export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   private readonly conversation: Conversation;
   private readonly upstream: Upstream;
   private slowTicks = 0;
+  /** The input since the link was last drained. */
+  private readAheadBytes = 0;
 
   constructor(
     context: ProxyContext,
@@ -75,6 +79,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   onInput(chunk: Buffer): void {
     if (this.isClosed) return;
     const { queue, upstream } = this;
+    this.readAheadBytes += chunk.length;
     if (upstream.phase === 'tunnel') {
       upstream.leg?.link.writer.continueTunnel(chunk);
     } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
@@ -176,9 +181,10 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
     const mayPause = isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing';
     leg?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
-    this.setPaused(
-      isFull || (leg !== null && leg.link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty),
-    );
+    const unsentBytes = leg === null ? 0 : leg.link.bufferedBytes;
+    if (unsentBytes === 0) this.readAheadBytes = 0;
+    const isBackedUp = this.readAheadBytes > READ_AHEAD_BYTES || exceedsLimits(context, unsentBytes);
+    this.setPaused(isFull || isBackedUp || (hasTooMuch && this.queue.isEmpty));
   }
 
   /**

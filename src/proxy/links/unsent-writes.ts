@@ -1,17 +1,16 @@
 /**
- * The clients of one route that have timed out and closed while their writes were still in the proxy, for example behind the opening of a
- * session. The commands of other clients wait for those writes, because they may be meant to undo them. At the server
+ * The clients of one route that have closed while their writes were still in the proxy: behind the window of their link, or, after a timeout,
+ * behind the opening of a session or the like. The commands of other clients wait for those writes, because they may be meant to undo them. At the server
  * engine/server/dispatch/write-barriers.ts keeps that order.
  */
 import type { Timer, Timers } from '../../base/platform/platform.js';
 import type { Route } from '../servers/route.js';
 
-/** After this time a closed client loses its unsent writes, so that it cannot stop the others. */
+/** A closed client cannot stop the others for longer. */
 const MAX_WAIT_MS = 2000;
 
 export interface Writer {
   advance(): void;
-  close(): void;
 }
 
 export class UnsentWrites {
@@ -28,12 +27,9 @@ export class UnsentWrites {
     return writes;
   }
 
-  add(writer: Writer): void {
-    if (!this.closed.has(writer))
-      this.closed.set(
-        writer,
-        this.timers.after(MAX_WAIT_MS, () => writer.close()),
-      );
+  /** @param onOverdue must remove the writer */
+  add(writer: Writer, onOverdue: () => void): void {
+    if (!this.closed.has(writer)) this.closed.set(writer, this.timers.after(MAX_WAIT_MS, onOverdue));
   }
 
   /** Whether a client must not send now. It is advanced when that may have changed. */

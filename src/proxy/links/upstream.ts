@@ -64,6 +64,8 @@ export class Upstream implements LegOwner, SetupOwner {
   /** Why the last link has ended. */
   private problem = '';
   private hasBeenReady = false;
+  /** The other clients have waited long enough for the bytes in this one's link. */
+  private isLinkOverdue = false;
   private confirmation: Timer | null = null;
   private readonly session: ProxySession;
   private readonly patience: Patience;
@@ -119,7 +121,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (this.owner.hasEnded && !queue.isEmpty) this.state.leg?.link.announceEnd();
     if ((queue.sent < queue.tail || queue.hasSettled) && !this.unsentWrites.holds(this.owner))
       this.usableLeg?.sendCommands(this.maySend);
-    if (this.owner.hasGivenUp) this.trackUnsentWrites();
+    if (this.owner.hasEnded) this.trackUnsentWrites();
     const leg = this.usableLeg;
     if (leg !== null) {
       if (leg.link.receivedBytes > this.conversation.context.knobs.proxyUnconfirmedBytes)
@@ -340,11 +342,33 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   private trackUnsentWrites(): void {
-    const { queue } = this.conversation;
-    let number = queue.sent;
-    while (number < queue.tail && effectOf(queue.kindOf(number)) === Effect.None) number++;
-    if (number < queue.tail && this.state.phase !== 'closed') this.unsentWrites.add(this.owner);
+    const isBackedUp = !this.isLinkOverdue && (this.readyLeg?.link.bufferedBytes ?? 0) > 0;
+    const isHolding =
+      this.hasAbandonedWrites || (isBackedUp && this.hasWritesFrom(this.conversation.queue.head));
+    if (isHolding) this.unsentWrites.add(this.owner, () => this.onWritesOverdue());
     else this.unsentWrites.remove(this.owner);
+  }
+
+  /** Only a client that has timed out loses its writes. One that sends and closes relies on them. */
+  private onWritesOverdue(): void {
+    if (this.hasAbandonedWrites) return this.owner.close();
+    this.isLinkOverdue = true;
+    this.unsentWrites.remove(this.owner);
+  }
+
+  private get hasAbandonedWrites(): boolean {
+    return (
+      this.owner.hasGivenUp &&
+      this.state.phase !== 'closed' &&
+      this.hasWritesFrom(this.conversation.queue.sent)
+    );
+  }
+
+  private hasWritesFrom(first: number): boolean {
+    const { queue } = this.conversation;
+    let number = first;
+    while (number < queue.tail && effectOf(queue.kindOf(number)) === Effect.None) number++;
+    return number < queue.tail;
   }
 
   private awaitReturn(): void {

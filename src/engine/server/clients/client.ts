@@ -170,6 +170,8 @@ export class Client implements ConnectionHandler {
   lastInteractionMs: number;
   /** The client's memory at the last measurement; see {@link Clients.remeasure}. */
   memoryBytes = 0;
+  /** The part of that which is output, unless the client must not be evicted. */
+  evictableOutputBytes = 0;
   /** The time at which the output exceeded the soft limit; 0 while it is below. */
   softLimitReachedAtMs = 0;
   totalBytesIn = 0;
@@ -180,8 +182,6 @@ export class Client implements ConnectionHandler {
   infoRequests = 0;
 
   readingStopped = false;
-  /** The unexecuted input at which a queued client is paused, if {@link readFurther} has raised it. */
-  extendedReadAheadBytes = 0;
   /** A proxy has said that its own client has closed. */
   isEndAnnounced = false;
 
@@ -310,44 +310,22 @@ export class Client implements ConnectionHandler {
       if (this.decoder.unreturnedBytes > 0) this.server.clients.evictSurplus();
       if (this.closed) return;
     }
-    if (this.decoder.unreturnedBytes > 0 || this.transaction !== null) this.limitInput();
+    if (this.decoder.unreturnedBytes > 0 || this.transaction !== null)
+      this.server.clients.readAhead.limit(this);
   }
 
-  private limitInput(): void {
-    // Queued commands of a transaction count as unexecuted input.
-    const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
-    if (
-      this.waitList !== null &&
-      this.decoder.unreturnedBytes >
-        Math.max(this.server.knobs.clientQueuedReadAheadBytes, this.extendedReadAheadBytes) &&
-      this.transaction === null
-    ) {
-      this.stopReading();
-    } else if (unexecutedBytes > this.server.queryBufferLimitBytes) {
-      this.server.statistics.queryLimitDisconnections++;
-      this.server.log.warning(
-        `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
-      );
-      this.server.clients.dismiss(this, 'client-query-buffer-limit');
-    } else if (this.decoder.unreturnedBytes > this.server.knobs.clientReadAheadBytes && !this.needsInput()) {
-      this.stopReading();
-    }
-  }
-
-  /** Reads up to so much more from a queued client that is paused, because its close shows only behind its input. */
-  readFurther(bytes: number): void {
-    this.extendedReadAheadBytes = this.decoder.unreturnedBytes + bytes;
-    this.readingStopped = false;
-    this.connection?.resume();
-  }
-
-  private stopReading(): void {
+  stopReading(): void {
     this.readingStopped = true;
     this.connection?.pause();
   }
 
+  continueReading(): void {
+    this.readingStopped = false;
+    this.connection?.resume();
+  }
+
   /** The end of a connection shows only behind its input. A client that has ended unnoticed would still take an element. */
-  private needsInput(): boolean {
+  needsInput(): boolean {
     return this.mayProceed() || this.blocked?.kind === 'keys';
   }
 
@@ -467,13 +445,10 @@ export class Client implements ConnectionHandler {
     this.processInput(true);
     this.decoder.retain();
     if (this.waitList !== null) return;
-    this.extendedReadAheadBytes = 0;
+    this.server.clients.readAhead.forget(this);
     if (this.queued?.isAbandoned === true && !(this.awaitsLongArgument && this.postponed !== null))
       return this.close();
-    if (this.readingStopped && this.needsInput()) {
-      this.readingStopped = false;
-      this.connection?.resume();
-    }
+    if (this.readingStopped && this.needsInput()) this.continueReading();
     if (this.hasInputEnded && !this.closed) {
       this.hasInputEnded = false;
       this.onEnd();

@@ -13,7 +13,7 @@ import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
 import { LargeRequests } from './large-requests.js';
 import { OwnTraffic } from './own-traffic.js';
-import { lookForCloses } from './queued-input.js';
+import { ReadAhead } from './read-ahead.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
@@ -58,9 +58,13 @@ export class Clients {
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
   /** Clients with output that the kernel has not accepted. The periodic work checks their soft limit. */
-  private readonly slowReaders = new Set<Client>();
+  readonly slowReaders = new Set<Client>();
+  /** The sum of the clients' `evictableOutputBytes`. */
+  evictableOutputBytes = 0;
+  readonly readAhead: ReadAhead;
 
   constructor(private readonly server: Server) {
+    this.readAhead = new ReadAhead(server);
     this.admission = new Admission(server);
     this.applications = new Applications(server);
     this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
@@ -151,6 +155,9 @@ export class Clients {
     this.byId.delete(client.id);
     this.memoryBytes -= client.memoryBytes;
     client.memoryBytes = 0;
+    this.evictableOutputBytes -= client.evictableOutputBytes;
+    client.evictableOutputBytes = 0;
+    this.readAhead.forget(client);
     this.slowReaders.delete(client);
     this.admission.forget(client);
     this.ownTraffic.forget(client);
@@ -252,6 +259,9 @@ export class Clients {
     const grownBytes = bytes - client.memoryBytes;
     this.memoryBytes += grownBytes;
     client.memoryBytes = bytes;
+    const outputBytes = isCounted && !client.noEvict ? client.pendingOutputBytes : 0;
+    this.evictableOutputBytes += outputBytes - client.evictableOutputBytes;
+    client.evictableOutputBytes = outputBytes;
     if (grownBytes > 0 && this.isAboveEvictionLimit()) this.server.scheduleTurnEnd();
   }
 
@@ -292,7 +302,7 @@ export class Clients {
   cron(): void {
     const nowMs = this.server.steadyNowMs;
     this.admission.cron();
-    lookForCloses(this.server);
+    this.readAhead.lookForCloses();
     for (const client of [...this.slowReaders]) this.checkOutputLimit(client);
     for (const client of this.byId.values()) {
       if (nowMs - client.lastInteractionMs > IDLE_INPUT_MS) client.decoder.releaseSpare();

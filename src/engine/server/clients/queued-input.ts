@@ -8,15 +8,11 @@
 import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout.js';
 import { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
-import type { Server } from '../server.js';
+import type { Arrival } from '../dispatch/write-barriers.js';
 import type { Client } from './client.js';
 
 /** After fewer turns the server may merely have noticed a half-close late. */
 const TIMEOUT_TURNS = 4;
-/** A paused client that has had no slice for this long may have timed out. */
-const STARVED_MS = 100;
-/** So many paused clients at a time are read further. */
-const MAX_EXTENDED_CLIENTS = 16;
 
 /** Commands without the flag `readonly` whose effect, if any, ends with their connection. */
 const WITHOUT_LASTING_EFFECT: ReadonlySet<string> = new Set(
@@ -26,13 +22,13 @@ const WITHOUT_LASTING_EFFECT: ReadonlySet<string> = new Set(
    script|exists function|list function|dump`.split(/\s+/),
 );
 
-export class QueuedInput {
+export class QueuedInput implements Arrival {
   /** The run queue's count of turns when the client's last slice ended, or its last input arrived. */
   sinceTurn = 0;
   /** The client has disconnected, and stays only until its queued writes have run. */
   isAbandoned = false;
-  /** Orders the last input of this client among that of others. */
-  arrival: number;
+  round = 0;
+  order = 0;
   /** The decoder's `consumedBytes` after the last command that must run. */
   private neededBytes = Infinity;
   /** The client's `totalBytesIn` when {@link neededBytes} was found. */
@@ -40,7 +36,7 @@ export class QueuedInput {
   private isBarrier = false;
 
   constructor(private readonly client: Client) {
-    this.arrival = client.server.runQueue.barriers.nextArrival();
+    client.server.runQueue.barriers.stamp(this);
   }
 
   /** Called before new input is executed. */
@@ -52,7 +48,7 @@ export class QueuedInput {
       if (client.isEndAnnounced || this.neededBytes <= neededBytes) return;
     }
     this.onDequeued();
-    this.arrival = client.server.runQueue.barriers.nextArrival();
+    client.server.runQueue.barriers.stamp(this);
   }
 
   /**
@@ -120,29 +116,6 @@ export class QueuedInput {
     if (this.isAbandoned && this.neededBytes === decoder.consumedBytes)
       server.runQueue.reconsider(this.client);
   }
-}
-
-/** Periodic work: reads more of the paused clients that get no slices, to find out whether they have closed. */
-export function lookForCloses({
-  clients,
-  runQueue,
-  knobs,
-  steadyNowMs,
-  queryBufferLimitBytes,
-}: Server): void {
-  if (!runQueue.isActive) return;
-  const starved: Client[] = [];
-  let extendedBytes = 0;
-  for (const client of clients.all()) {
-    if (client.waitList === null) continue;
-    if (client.extendedReadAheadBytes > 0)
-      extendedBytes += client.mayHaveClosed ? client.decoder.unreturnedBytes : knobs.clientReadAheadBytes;
-    else if (client.readingStopped && steadyNowMs - client.lastInteractionMs >= STARVED_MS)
-      starved.push(client);
-  }
-  const count = Math.max(0, MAX_EXTENDED_CLIENTS - extendedBytes / knobs.clientReadAheadBytes);
-  const bytes = Math.min(knobs.clientReadAheadBytes, queryBufferLimitBytes / 2);
-  for (const client of starved.slice(0, count)) client.readFurther(bytes);
 }
 
 function isSkippable(request: Request, named: Command | undefined): boolean {

@@ -160,7 +160,7 @@ export class RunQueue {
 
   private readonly serveTurn = (): void => {
     if (this.isClosed) return;
-    const { sharedLinks, propagation } = this.server;
+    const { sharedLinks, propagation, platform } = this.server;
     const { spentMs } = this;
     this.turns++;
     this.spentMs = 0;
@@ -168,14 +168,15 @@ export class RunQueue {
     this.spentMs = spentMs;
     // Control replies, and those that the replicas have just confirmed, must not wait for another slow command.
     this.flushUnlessClosed();
-    if (this.mayServeData && this.spentMs < TURN_MS && this.data.size > 0) {
+    const isDataDue = this.mayServeData && this.spentMs < TURN_MS && this.data.size > 0;
+    if (isDataDue && !this.barriers.takeExtraPoll(platform.clock.monotonicMs())) {
       sharedLinks.isReading = true;
       this.serve(this.data);
       sharedLinks.isReading = false;
       propagation.endSharedUnit();
+      this.barriers.endRound();
       this.flushUnlessClosed();
-    }
-    this.barriers.endTurn();
+    } else if (this.data.size === 0) this.barriers.endRound();
     this.isScheduled = false;
     this.planNextTurn();
   };
@@ -217,9 +218,10 @@ export class RunQueue {
     const restMs = Math.min(spentMs * REST_SHARE, LONGEST_REST_MS);
     if (control.size > 0) this.meter.noteBacklog(server.steadyNowMs);
     else if (data.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
-    if (data.size > 0 && restMs >= SHORTEST_REST_MS)
-      this.rest ??= server.platform.timers.after(restMs, this.endRest);
-    if (control.size > 0 || (data.size > 0 && this.mayServeData)) return this.schedule();
+    const wasSlow = restMs >= SHORTEST_REST_MS;
+    if (data.size > 0 && wasSlow) this.rest ??= server.platform.timers.after(restMs, this.endRest);
+    // The input that has arrived during a slow command is queued too, because it is not read in the order of its arrival.
+    if (control.size > 0 || (this.mayServeData && (data.size > 0 || wasSlow))) return this.schedule();
     if (!this.mayServeData) return;
     this.isActive = false;
     control.reset();

@@ -1,27 +1,62 @@
 /**
- * Keeps the queued writes of a closed client ahead of all data commands that arrived after them. An application that has given up on a
- * connection may undo its writes on another one, and Redis runs the two in the order of their arrival.
+ * Keeps the queued writes of a closed client ahead of the data commands that may have arrived after them. An application that has given up on a
+ * connection may undo its writes on another one.
+ *
+ * The order of reading is not that of arrival: epoll first reports the sockets that it has reported before, and a large write takes several
+ * polls. So all input between two turns with data commands is one round, in which closed clients go first.
  *
  * Nobody is taken out of the run queue. When the turn of a later command comes, the closed client runs in its place.
  */
 import type { Client } from '../clients/client.js';
 
+/** A close shows one poll after the input before it, and Node reports a reset one turn later still. */
+const POLLS_AFTER_INPUT = 2;
+/** Input that never pauses delays the data commands by at most this much. */
+const MAX_EXTRA_POLLS = 6;
+const MAX_POLLING_MS = 4;
+
+/** The place of a client's last input. */
+export interface Arrival {
+  round: number;
+  order: number;
+}
+
 export class WriteBarriers {
-  private lastArrival = 0;
-  /** Queued clients that have writes left, and have closed or may have. In the order of the arrival of their last input. */
+  private round = 0;
+  private lastOrder = 0;
+  private neededPolls = 0;
+  private extraPolls = 0;
+  private pollingSinceMs = 0;
+  /** Queued clients that have writes left, and have closed or may have. In the order of their last input. */
   private readonly closed: Client[] = [];
-  /** Writers whose input arrived in this turn, in that order. The system reports a close behind that input only in the next turn. */
+  /** The writers of this round, in the order of reading. Their close may still be behind unread input. */
   private readonly recent = new Set<Client>();
 
-  /** The number for input that has just arrived. */
-  nextArrival(): number {
-    return ++this.lastArrival;
+  /** For input that has just been read. */
+  stamp(arrival: Arrival): void {
+    arrival.round = this.round;
+    arrival.order = ++this.lastOrder;
+  }
+
+  /** A client has sent input that waits, or is incomplete. */
+  noteUnexecutedInput(): void {
+    this.neededPolls = POLLS_AFTER_INPUT;
+  }
+
+  /** Whether data commands must wait for another poll, which shows the rest of this round's input and the closes behind it. */
+  takeExtraPoll(nowMs: number): boolean {
+    if (this.extraPolls === 0) this.pollingSinceMs = nowMs;
+    const isOver = this.extraPolls === MAX_EXTRA_POLLS || nowMs - this.pollingSinceMs >= MAX_POLLING_MS;
+    if (this.neededPolls === 0 || isOver) return false;
+    this.neededPolls--;
+    this.extraPolls++;
+    return true;
   }
 
   addClosed(client: Client): void {
     const { closed } = this;
     let at = closed.length;
-    while (at > 0 && arrivalOf(closed[at - 1]) > arrivalOf(client)) at--;
+    while (at > 0 && arrivalOf(closed[at - 1]).order > arrivalOf(client).order) at--;
     closed.splice(at, 0, client);
   }
 
@@ -38,19 +73,23 @@ export class WriteBarriers {
     this.recent.delete(client);
   }
 
-  endTurn(): void {
+  endRound(): void {
+    this.round++;
+    this.neededPolls = this.extraPolls = 0;
     this.recent.clear();
   }
 
   /** The client that must run now if it is the turn of this one: itself, or the oldest writer that it must not overtake. */
   firstBefore(client: Client): Client {
-    let first = client;
-    if (this.closed.length > 0 && arrivalOf(this.closed[0]) < arrivalOf(first)) first = this.closed[0];
+    const { round, order } = arrivalOf(client);
+    if (this.closed.length > 0 && arrivalOf(this.closed[0]).round <= round) return this.closed[0];
     const writer = this.recent.size === 0 ? undefined : this.recent.values().next().value;
-    return writer !== undefined && arrivalOf(writer) < arrivalOf(first) ? writer : first;
+    return writer !== undefined && arrivalOf(writer).order < order ? writer : client;
   }
 }
 
-function arrivalOf({ queued }: Client): number {
-  return queued === null ? Infinity : queued.arrival;
+const LAST: Arrival = { round: Infinity, order: Infinity };
+
+function arrivalOf({ queued }: Client): Arrival {
+  return queued ?? LAST;
 }

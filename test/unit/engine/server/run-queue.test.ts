@@ -145,6 +145,52 @@ describe('the write of a client that has closed', () => {
     });
   });
 
+  // After a slow command epoll first reports the sockets that it has reported before it, whichever input has arrived first.
+  test.each([
+    ['a burst', 50],
+    ['a single slow command', 1],
+  ])('runs before a cleanup that is read first after %s', (_title, count) => {
+    const [job, cleaner, ...workers] = connect(MASTER, 2 + count);
+    for (const worker of workers) worker.send(SLOW);
+    group.world.until(() => callers.length > 0);
+    cleaner.send('DEL lock');
+    job.send('SET lock job');
+    job.connection.end();
+    expect(cleaner.take(1)).toEqual([1]);
+  });
+
+  describe.each([MASTER, 'proxy'])(
+    'at %s runs before a cleanup that follows within milliseconds',
+    (target) => {
+      test.each([
+        ['a value of 200 kB', [['SET', 'lock', 'x'.repeat(200_000)]]],
+        ['a pipeline of 200 kB', [...times(200, ['SET', 'page', 'x'.repeat(1000)]), ['SET', 'lock', 'job']]],
+      ])('%s', (_title, writes) => {
+        const [job, cleaner] = connect(target, 2);
+        const workers = burst(target, 50);
+        job.send(...writes);
+        job.connection.end();
+        group.world.advance(2);
+        expect(cleaner.call('DEL lock')).toBe(1);
+        for (const worker of workers) worker.take(1);
+        expect(cleaner.call('GET lock')).toBe(null);
+      });
+    },
+  );
+
+  test('still runs if its link takes nothing for longer than the other clients wait', () => {
+    const [job, bystander] = connect('proxy', 2);
+    job.call(SLOW);
+    callers[0].connection!.pause();
+    job.send(['SET', 'page', 'x'.repeat(200_000)]);
+    job.connection.end();
+    group.world.advance(100);
+    expect(latencyMs(bystander, 'GET other')).toBeCloseTo(1900, -2);
+    callers[0].connection!.resume();
+    group.world.advance(100);
+    expect(bystander.call('STRLEN page')).toBe(200_000);
+  });
+
   test('runs before its cleanup if the proxy cannot announce the close', () => {
     const applied = patch(
       WatchedServer,
