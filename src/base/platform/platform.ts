@@ -100,6 +100,8 @@ export interface Connection {
   readonly descriptor: number;
   /** Bytes given to `write` that the kernel has not accepted yet. */
   readonly bufferedBytes: number;
+  /** Grows as the kernel accepts buffered bytes. Only for connections whose `bufferedBytes` falls when a whole write is done. */
+  readonly drainedBytes?: number;
   /**
    * Sends bytes. The connection owns the buffer until `bufferedBytes` is 0 again. If it is 0 right after the call, the
    * caller may reuse the buffer at once.

@@ -1,5 +1,6 @@
 /** A member derives its server's limits from its memory, and its master releases memory before it refuses a write. */
 import { expect, test } from 'vitest';
+import { NO_OWNER } from '../../../src/base/multiplexing/virtual-connection.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { memoryBudget } from '../../../src/member/model/memory-budget.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
@@ -104,8 +105,44 @@ test('at maxmemory, scripts of EVAL and the output of a client that does not rea
   world.advance(1500);
   expect([server.statistics.evictedScripts, server.statistics.evictedClients]).toEqual([0, 0]);
   for (let count = 0; count < 80; count++) expect(ask('SET', `page:${count}`, PAGE)).toBe('OK');
+  world.advance(5000);
+  for (let count = 80; count < 84; count++) expect(ask('SET', `page:${count}`, PAGE)).toBe('OK');
   expect([server.statistics.evictedScripts > 0, server.statistics.evictedClients]).toEqual([true, 1]);
 });
+
+test.each([
+  { reader: 'sends PING and does not read', reads: false, setting: '50%', writes: 'OK', evicted: 1 },
+  { reader: 'reads slowly', reads: true, setting: '50%', writes: 'OK', evicted: 0 },
+  { reader: 'does not read', reads: false, setting: '0', writes: 'OOM', evicted: 0 },
+])(
+  'with maxmemory-clients $setting, a client that $reader beyond maxmemory leaves writes with $writes',
+  ({ reads, setting, writes, evicted }) => {
+    const world = formed({
+      members: ['a'],
+      maxMemoryBytes: 32 * MB,
+      directives: [`maxmemory-clients ${setting}`],
+    });
+    const { server } = world.serverOf('a')!;
+    const ask = connect(world, 'a', 16379);
+    ask('AUTH', PASSWORD);
+    for (let count = 0; count < 96; count++) ask('SET', `page:${count}`, PAGE);
+    const address = { host: world.virtualWorld.host('a').address, port: 16379 };
+    const reader = world.virtualWorld
+      .createProcess('reader')
+      .network.connect(address, {}, { ...NO_OWNER, onData: () => reader.pause() });
+    world.advance(10);
+    reader.write(Buffer.from(`AUTH ${PASSWORD}\r\n${'GET page:0\r\n'.repeat(60)}`));
+    const replies = new Set<unknown>();
+    for (let step = 0; step < 28; step++) {
+      world.advance(250);
+      if (reads) reader.resume();
+      else reader.write(Buffer.from('PING\r\n'));
+      replies.add(ask('SET', 'small', '1'));
+    }
+    expect([[...replies], server.statistics.evictedClients]).toEqual([[writes], evicted]);
+    expect(server.memory.isWithinLimit()).toBe(evicted > 0);
+  },
+);
 
 test('a master whose overhead fills its memory switches over and restarts, and one that its data fill stays', () => {
   const world = formed();

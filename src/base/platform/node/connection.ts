@@ -24,6 +24,11 @@ export const HAS_SYSTEM_DESCRIPTORS =
 /** The libuv handle below a socket; net.Socket takes one as an option and keeps it in `_handle`. */
 export interface StreamHandle {
   readonly fd?: number;
+  /** The bytes given to libuv, and those of them that the system has not accepted. */
+  readonly bytesWritten?: number;
+  readonly writeQueueSize?: number;
+  /** The TCP handle below that of TLS. */
+  readonly _parent?: StreamHandle;
   /** Sets the buffer of `onread`. */
   useUserBuffer?(buffer: Buffer): void;
 }
@@ -203,6 +208,14 @@ export class NodeConnection implements Connection {
 
   get bufferedBytes(): number {
     return this.awaitingDrain ? this.socket.writableLength : 0;
+  }
+
+  get drainedBytes(): number | undefined {
+    const handle = (this.socket as unknown as SocketInternals)._handle;
+    const { bytesWritten, writeQueueSize } = handle?._parent ?? handle ?? {};
+    return bytesWritten === undefined || writeQueueSize === undefined
+      ? undefined
+      : bytesWritten - writeQueueSize;
   }
 
   write(bytes: Buffer): void {

@@ -3,18 +3,19 @@
  * output of clients that do not read. All of it can be had again, or belongs to the one who has caused the shortage.
  */
 import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
-import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 import type { ProcessMemory } from './process-memory.js';
+import { StalledReaders } from './stalled-readers.js';
 
 const MEGABYTE = 1024 * 1024;
 /** The release begins at this share of the limit, so that it is done before writes are refused. */
 const PRESSURE_SHARE = 0.8;
 /** A member's own process, with its proxy, is in the same container. */
 const MEMBER_PROCESS_BYTES = 90 * MEGABYTE;
-/** A client is the cause if it has this much unread output, and has sent nothing for this time. */
-const MIN_UNREAD_BYTES = MEGABYTE;
-const MIN_SILENCE_MS = 1000;
+/** A client is evicted when it has not read for this time. The kernel's buffers hide the progress of a slow reader for seconds. */
+const STALL_MS = 5000;
+/** The same while the process is so full that it refuses writes. */
+const URGENT_STALL_MS = 1000;
 const RETRY_MS = 50;
 /** Writes must have been refused for this long before a restart is asked for. */
 const EXHAUSTION_MS = 3000;
@@ -29,13 +30,16 @@ export interface ReleasableMemory {
 export class MemoryPressure {
   /** Other parts add theirs. */
   readonly releasable: ReleasableMemory[] = [];
+  private readonly readers: StalledReaders;
   private fullSinceMs = Infinity;
   private triedAtMs = -Infinity;
 
   constructor(
     private readonly server: Server,
     private readonly process: ProcessMemory,
-  ) {}
+  ) {
+    this.readers = new StalledReaders(server);
+  }
 
   /** Writes are refused although a new process would have room for the same data, for example because the allocator keeps freed memory. */
   get isExhausted(): boolean {
@@ -48,6 +52,7 @@ export class MemoryPressure {
   /** The periodic check. */
   check(): void {
     const { process, server } = this;
+    if (this.evictsClients) this.readers.observe();
     const sharedBytes = process.limitBytes - (server.administration === null ? 0 : MEMBER_PROCESS_BYTES);
     const pressureBytes = (sharedBytes * PRESSURE_SHARE) / server.config.values['memory-limit-divisor'];
     if (process.isFull || process.residentBytes > pressureBytes) this.relieveProcess();
@@ -56,23 +61,33 @@ export class MemoryPressure {
 
   relieveProcess(): void {
     if (!this.mayTry()) return;
-    const hasReleased = this.releasable.some((each) => each.release()) || this.closeStalledClient();
+    const stalledMs = this.process.isFull ? URGENT_STALL_MS : STALL_MS;
+    const hasReleased = this.releasable.some((each) => each.release()) || this.closeStalledClient(stalledMs);
     if (hasReleased && this.process.isFull) this.process.collectAndRead();
   }
 
-  /** For a server above `maxmemory` that cannot evict keys. Nothing is released unless that is enough. Returns whether it was. */
+  /**
+   * For a server above `maxmemory` that cannot evict keys. Returns whether it may accept writes. It may if only the clients' output exceeds
+   * the limit, because that is either read soon or released. Nothing is released unless that is enough.
+   */
   relieveMaxmemory(): boolean {
-    const { memory, config } = this.server;
-    if (!this.mayTry()) return false;
-    const excessBytes = memory.read() - memory.notCountedBytes - memoryLimitBytes(config.values);
-    const parts = this.releasable.filter((each) => each.countedBytes() > 0);
-    const partBytes = parts.reduce((sum, each) => sum + each.countedBytes(), 0);
-    const clientBytes = this.stalledClients().reduce((sum, each) => sum + each.memoryBytes, 0);
-    if (partBytes + clientBytes < excessBytes) return false;
-    for (const part of parts) part.release();
-    while (!memory.isWithinLimit()) if (!this.closeStalledClient()) return false;
-    this.triedAtMs = -Infinity;
-    return true;
+    const { memory } = this.server;
+    if (this.mayTry()) {
+      const parts = this.releasable.filter((each) => each.countedBytes() > 0);
+      if (parts.reduce((sum, each) => sum + each.countedBytes(), 0) < this.lastingExcessBytes) return false;
+      for (const part of parts) part.release();
+      while (!memory.isWithinLimit())
+        if (!this.closeStalledClient(STALL_MS)) return this.lastingExcessBytes <= 0;
+      this.triedAtMs = -Infinity;
+    }
+    return this.lastingExcessBytes <= 0;
+  }
+
+  /** The memory above `maxmemory`, without the output of clients that may be evicted. */
+  private get lastingExcessBytes(): number {
+    const { memory, clients, config } = this.server;
+    const outputBytes = this.evictsClients ? clients.evictableOutputBytes : 0;
+    return memory.read() - memory.notCountedBytes - outputBytes - memoryLimitBytes(config.values);
   }
 
   /** A search looks at all clients, so a flood of refused writes must not start one each. */
@@ -84,24 +99,14 @@ export class MemoryPressure {
   }
 
   /** Only a member evicts clients by default. Any other server does so only at `maxmemory-clients`, like Redis. */
-  private stalledClients(): Client[] {
-    const { administration, clients, config, steadyNowMs } = this.server;
-    if (administration === null || config.values['maxmemory-clients'].amount === 0) return [];
-    return [...clients.all()].filter(
-      (client) =>
-        (client.kind === 'normal' || client.kind === 'pubsub') &&
-        !client.noEvict &&
-        client.isStalled &&
-        client.pendingOutputBytes - client.heldBytes >= MIN_UNREAD_BYTES &&
-        steadyNowMs - client.lastInteractionMs >= MIN_SILENCE_MS,
-    );
+  private get evictsClients(): boolean {
+    const { administration, config } = this.server;
+    return administration !== null && config.values['maxmemory-clients'].amount !== 0;
   }
 
-  private closeStalledClient(): boolean {
+  private closeStalledClient(stalledMs: number): boolean {
     const { clients, log, statistics } = this.server;
-    const largest = this.stalledClients()
-      .sort((a, b) => b.pendingOutputBytes - a.pendingOutputBytes)
-      .at(0);
+    const largest = this.evictsClients ? this.readers.largest(stalledMs) : undefined;
     if (largest === undefined) return false;
     log.warning(
       `Evicting a client that does not read, because memory is short: ${clients.describe(largest)}`,

@@ -147,6 +147,25 @@ describe.each(['TCP', 'Unix', 'TLS'] as const)('a %s connection', (kind) => {
     server.connection.destroy();
   });
 
+  test('the progress of one large write shows before it is done', async () => {
+    needs('posix');
+    const { client, server } = await connectedPair(address());
+    server.connection.pause();
+    client.connection.write(Buffer.alloc(48 * 1024 * 1024));
+    const beforeBytes = client.connection.drainedBytes!;
+    const { handler } = server.connection;
+    let receivedBytes = 0;
+    handler.onData = ({ length }) => {
+      receivedBytes += length;
+      if (receivedBytes > 8 * 1024 * 1024) server.connection.pause();
+    };
+    server.connection.resume();
+    await until(() => client.connection.drainedBytes! > beforeBytes + 1024 * 1024);
+    expect(client.drainCount).toBe(0);
+    client.connection.destroy();
+    server.connection.destroy();
+  });
+
   test('the owner is also notified after a small write that was buffered', async () => {
     const { client, server } = await connectedPair(address());
     server.connection.pause();
