@@ -174,9 +174,9 @@ export class RunQueue {
       this.serve(this.data);
       sharedLinks.isReading = false;
       propagation.endSharedUnit();
-      this.barriers.endRound();
+      this.barriers.endRound(this.spentMs);
       this.flushUnlessClosed();
-    } else if (this.data.size === 0) this.barriers.endRound();
+    } else if (this.data.size === 0) this.barriers.endRound(this.spentMs);
     this.isScheduled = false;
     this.planNextTurn();
   };

@@ -11,9 +11,11 @@ import type { Client } from '../clients/client.js';
 
 /** A close shows one poll after the input before it, and Node reports a reset one turn later still. */
 const POLLS_AFTER_INPUT = 2;
-/** Input that never pauses delays the data commands by at most this much. */
+/** Input that never pauses delays the data commands by at most so many polls. */
 const MAX_EXTRA_POLLS = 6;
-const MAX_POLLING_MS = 4;
+/** Other work runs between the polls, so they also end after this share of the last turn with data commands. */
+const POLLING_SHARE = 1 / 2;
+const MIN_POLLING_MS = 4;
 
 /** The place of a client's last input. */
 export interface Arrival {
@@ -27,6 +29,7 @@ export class WriteBarriers {
   private neededPolls = 0;
   private extraPolls = 0;
   private pollingSinceMs = 0;
+  private pollingLimitMs = MIN_POLLING_MS;
   /** Queued clients that have writes left, and have closed or may have. In the order of their last input. */
   private readonly closed: Client[] = [];
   /** The writers of this round, in the order of reading. Their close may still be behind unread input. */
@@ -46,7 +49,7 @@ export class WriteBarriers {
   /** Whether data commands must wait for another poll, which shows the rest of this round's input and the closes behind it. */
   takeExtraPoll(nowMs: number): boolean {
     if (this.extraPolls === 0) this.pollingSinceMs = nowMs;
-    const isOver = this.extraPolls === MAX_EXTRA_POLLS || nowMs - this.pollingSinceMs >= MAX_POLLING_MS;
+    const isOver = this.extraPolls === MAX_EXTRA_POLLS || nowMs - this.pollingSinceMs >= this.pollingLimitMs;
     if (this.neededPolls === 0 || isOver) return false;
     this.neededPolls--;
     this.extraPolls++;
@@ -73,7 +76,9 @@ export class WriteBarriers {
     this.recent.delete(client);
   }
 
-  endRound(): void {
+  /** @param spentMs the time of the round's data commands */
+  endRound(spentMs: number): void {
+    this.pollingLimitMs = Math.max(MIN_POLLING_MS, spentMs * POLLING_SHARE);
     this.round++;
     this.neededPolls = this.extraPolls = 0;
     this.recent.clear();
