@@ -1,18 +1,12 @@
 /** A move of whole slots to a master that is short of memory. */
 import { expect, test } from 'vitest';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
-import type { Administration } from '../../../../src/engine/server/administration.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
+import { PASSIVE_MEMBER } from '../../../support/passive-member.js';
 
 const SLOT = keySlot('{b}');
 const KEYS = 200;
 const VALUE_BYTES = 10_000;
-const PASSIVE_MEMBER: Administration = {
-  isOpenToClients: true,
-  intercept: () => false,
-  hides: () => false,
-  acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
-};
 
 /** m1 and m2 have equally many data. @param room the free memory of m2 as a multiple of those */
 function filled(policy: string, room: number, isServed = true): ClusterWorld {
