@@ -62,6 +62,25 @@ export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberN
   return limitBytes === undefined ? null : shortageAt(groupView, shard, limitBytes);
 }
 
+/** Why this machine must not get a server of the shard; null if it may. */
+export function shortageForMove(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
+  const hosted = groupView.shards.filter(
+    (each) => each === shard || (each.named?.target.includes(name) === true && each.members.includes(name)),
+  );
+  const neededBytes = hosted.reduce(
+    (sum, { master }) => sum + (master?.usedBytes ?? 0),
+    idleBytesOf(hosted.length),
+  );
+  const totalBytes = memoryOf(groupView, name)?.totalBytes ?? Infinity;
+  if (hosted.length > 1 && neededBytes > totalBytes)
+    return `${hosted.length} servers and their data need about ${formatBytes(neededBytes)}, and the machine has ${formatBytes(totalBytes)}`;
+  // A replica evicts nothing, and a small one is better than a lost one.
+  const isReplicaLost = shard.members.some(
+    (member) => shard.named?.target.includes(member) === false && groupView.reportOf(member) === undefined,
+  );
+  return isReplicaLost ? null : shortageOn(groupView, shard, name);
+}
+
 /** The machine to which a shard does not move, because it has too little memory. */
 export function blockedMoveOf(
   groupView: GroupView,
@@ -70,7 +89,7 @@ export function blockedMoveOf(
   const { named } = shard;
   if (named === undefined) return null;
   for (const machine of named.target) {
-    const shortage = named.members.includes(machine) ? null : shortageOn(groupView, shard, machine);
+    const shortage = named.members.includes(machine) ? null : shortageForMove(groupView, shard, machine);
     if (shortage !== null) return { named, machine, shortage };
   }
   return null;

@@ -3,8 +3,9 @@ import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { isPlaced, nextVersion, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import { SHARD_SIZE, type MemberName } from '../model/member-list.js';
 import { hasSlots, type Report } from '../model/report.js';
-import { shortageOn } from './capacity.js';
+import { shortageForMove } from './capacity.js';
 import type { GroupView } from './group-view.js';
+import { acceptorsOf } from './layout-consensus.js';
 import { decidePlacement, recordedMemory } from './layout-requests.js';
 import type { ShardView } from './shard-view.js';
 
@@ -62,6 +63,9 @@ export function convergedLayout(
       ? NO_OWNER
       : id;
   });
+  // After a lost disk a bare majority can have an outdated layout, so bookkeeping alone waits for all machines.
+  if (!acceptorsOf(layout).every((name) => groupView.reportOf(name) !== undefined))
+    return nextVersion(layout, { shards, firstOwners });
   const isListed = (name: MemberName): boolean => groupView.all.some(({ list }) => list.names.includes(name));
   const drained = layout.drained?.filter(isListed);
   return nextVersion(layout, { shards, firstOwners, drained, memory: recordedMemory(layout, groupView.all) });
@@ -160,8 +164,7 @@ function movedShard(
       !members.includes(name) &&
       !receivers.has(name) &&
       groupView.reportOf(name)?.phase === 'running' &&
-      // A replica evicts nothing, and a small one is better than none.
-      (isLost(replaced) || shortageOn(groupView, view, name) === null),
+      shortageForMove(groupView, view, name) === null,
   );
   if (successor === undefined) return shard;
   receivers.add(successor);

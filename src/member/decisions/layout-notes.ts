@@ -6,6 +6,7 @@ import { waiting, type Note } from '../model/note-kinds.js';
 import { blockedMoveOf } from './capacity.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
+import { machinesReplacedBy } from './layout-convergence.js';
 
 export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[] {
   return [...capacityNotes(groupView), ...goalNotes(groupView, layout)];
@@ -22,9 +23,9 @@ export function replacementNote(groupView: GroupView, layout: ShardedLayout): No
   const isLost = (name: MemberName): boolean =>
     !list.names.includes(name) && groupView.reportOf(name) === undefined;
   const lost = acceptorsOf(layout).filter(isLost);
-  const isReplaceable =
-    layout.machines.includes(own.name) ||
-    layout.machines.every((name) => list.names.includes(name) || isLost(name));
+  // A member that the layout has already replaces nobody, so then the others need the new list first.
+  const replaced = layout.machines.includes(own.name) ? [] : machinesReplacedBy(own, layout);
+  const isReplaceable = !layout.machines.some(isLost) || (replaced.length > 0 && replaced.every(isLost));
   const shard = shards.find(
     ({ named, isWritable }) => isWritable && named !== undefined && hostsOf(named).some(isLost),
   );
@@ -42,7 +43,7 @@ function capacityNotes(groupView: GroupView): Note[] {
     .map(({ named, machine, shortage }) => ({
       kind: 'weakness',
       text: `${shardName(named)} does not move to ${machine}, which has too little memory.`,
-      detail: `Its move waits, because ${shortage}. Raise maxmemory there, delete data, or choose other machines.`,
+      detail: `Its move waits, because ${shortage}. Give it more memory or a higher maxmemory, delete data, or choose other machines.`,
     }));
 }
 

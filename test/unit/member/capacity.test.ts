@@ -5,7 +5,7 @@ import { memoryBudget } from '../../../src/member/model/memory-budget.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import { changeLayout, layoutAt, untilConverged } from '../../support/sharded-group.js';
-import { fill, vedette } from '../../support/sharded-operator.js';
+import { fill, restartWith, vedette } from '../../support/sharded-operator.js';
 
 const MB = 1024 * 1024;
 const LIMIT = { timeout: 120_000 };
@@ -107,4 +107,16 @@ test('the advice for an interrupted change leads to its goal', LIMIT, async () =
     /Continuing the unfinished change.*1 shard on 3 machines\. $/,
   );
   expect(layoutAt(world, 'a').machines).toEqual(['b:6379', 'c:6379', 'd:6379']);
+});
+
+test('a shorter list puts no more servers on a machine than its memory holds', LIMIT, () => {
+  const options = { members: SIX.slice(0, 4), shardCount: 4, totalMemoryBytes: 400 * MB };
+  const world = formed(options);
+  restartWith(world, THREE.members, options);
+  world.until(
+    () => /4 servers and their data need about .* has 400 MB/.test(world.notesOf('a').join()),
+    LIMIT_MS,
+  );
+  world.advance(5000);
+  expect(world.machine('d').member!.report.servers).toHaveLength(3);
 });

@@ -204,3 +204,16 @@ test('the replacement of a lost machine is ready only when the next restart is s
     untilReady(world, [host]);
   }
 });
+
+test(
+  'a new disk under a shorter list does not wait for a replacement that needs the other restarts',
+  LIMIT,
+  () => {
+    const world = formed({ ...FIVE, members: FIVE.members.slice(0, 4), shardCount: 4 });
+    world.kill('d');
+    world.loseDisk('a');
+    world.start('a', { ...TWO_SHARDS, shardCount: 4 });
+    world.until(() => world.isReady('a'), LIMIT_MS);
+    expect(layoutAt(world, 'a').machines).toContain('d:6379');
+  },
+);
