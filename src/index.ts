@@ -22,7 +22,7 @@ export type { StartedSentinelTopology } from './apps/embedding/started-sentinel-
 export type { ProxyAddress } from './apps/embedding/proxy-address.js';
 export type { StartedServer } from './apps/embedding/started-server.js';
 export type { TopologyMember } from './apps/embedding/topology-member.js';
-export type { Fault, TimelineEntry } from './apps/embedding/timeline.js';
+export type { Fault, TimelineEntry } from './apps/topologies/control/timeline.js';
 export type * from './apps/embedding/connection-details.js';
 export type { FailoverEvent } from './failover/events.js';
 export { LabError, type LabErrorCode } from './apps/topologies/errors.js';

@@ -32,7 +32,14 @@ import { ClusterRound } from './cluster-round.js';
 import { FailoverSubscriptions } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { NodeList } from './node-list.js';
-import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
+import {
+  addresses,
+  milliseconds,
+  readOptions,
+  text,
+  type OptionReaders,
+  type WithAddressList,
+} from './options.js';
 import { QueryPool } from './query-pool.js';
 import { SlotMap, slotsText, type SlotOwner } from './slot-map.js';
 import { withTls } from './tls-options.js';
@@ -92,16 +99,17 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   /** Nodes to ask first, because a MOVED reply named them or they reported a failover. */
   private preferredNodes: HostAndPort[] = [];
 
-  constructor(options: ClusterDiscoveryOptions);
+  constructor(options: WithAddressList<ClusterDiscoveryOptions, 'nodes'>);
   /** @param platform the network and the timers to use */
-  constructor(platform: ClientPlatform, options: ClusterDiscoveryOptions);
-  constructor(...args: DiscoveryArguments<ClusterDiscoveryOptions>) {
+  constructor(platform: ClientPlatform, options: WithAddressList<ClusterDiscoveryOptions, 'nodes'>);
+  constructor(...args: DiscoveryArguments<WithAddressList<ClusterDiscoveryOptions, 'nodes'>>) {
     const [machine, given] = platformAndOptions(args);
-    const options = readOptions('ClusterDiscovery', given, OPTIONS);
+    const options = readOptions<ClusterDiscoveryOptions>('ClusterDiscovery', given, OPTIONS, ['nodes']);
     const platform = withTls(machine, options.tls);
     const credentials = credentialsFromText(options.username, options.password, options.optionalLogin);
     super(platform, credentials, options);
-    if (options.nodes.length === 0) throw new TypeError('discovery needs at least one node');
+    if (options.nodes.length === 0)
+      throw new TypeError('ClusterDiscovery needs at least one node in the option nodes');
     const timeoutMs = options.nodeTimeoutMs ?? 500;
     this.list = new NodeList(options.nodes);
     this.queries = new QueryPool((address) => new ClusterQuery(platform, address, credentials, timeoutMs));

@@ -29,7 +29,14 @@ import { ClientError } from './errors.js';
 import { FailoverSubscriptions, masterInHint } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { NewestConfiguration } from './newest-configuration.js';
-import { addresses, milliseconds, readOptions, text, type OptionReaders } from './options.js';
+import {
+  addresses,
+  milliseconds,
+  readOptions,
+  text,
+  type OptionReaders,
+  type WithAddressList,
+} from './options.js';
 import { QueryPool } from './query-pool.js';
 import type { Reply } from './reply.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
@@ -82,18 +89,22 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** The master in the hint that has started the present round, and the last sentinel that has repeated that hint. */
   private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
 
-  constructor(options: MasterDiscoveryOptions);
+  constructor(options: WithAddressList<MasterDiscoveryOptions, 'sentinels'>);
   /** @param platform the network and the timers to use */
-  constructor(platform: ClientPlatform, options: MasterDiscoveryOptions);
-  constructor(...args: DiscoveryArguments<MasterDiscoveryOptions>) {
+  constructor(platform: ClientPlatform, options: WithAddressList<MasterDiscoveryOptions, 'sentinels'>);
+  constructor(...args: DiscoveryArguments<WithAddressList<MasterDiscoveryOptions, 'sentinels'>>) {
     const [machine, given] = platformAndOptions(args);
-    const options = readOptions('MasterDiscovery', given, OPTIONS);
+    const options = readOptions<MasterDiscoveryOptions>('MasterDiscovery', given, OPTIONS, [
+      'sentinels',
+      'name',
+    ]);
     super(
       withTls(machine, options.tls),
       credentialsFromText(options.masterUsername, options.masterPassword, options.optionalLogin),
       options,
     );
-    if (options.sentinels.length === 0) throw new TypeError('discovery needs at least one sentinel');
+    if (options.sentinels.length === 0)
+      throw new TypeError('MasterDiscovery needs at least one sentinel in the option sentinels');
     this.options = options;
     this.masterName = bytesFromText(options.name);
     const credentials: Credentials = credentialsFromText(

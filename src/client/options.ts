@@ -4,7 +4,9 @@
  *
  * Null counts as absent, and a string of digits as a number.
  */
-import type { HostAndPort } from './address.js';
+import { parseAddress, type HostAndPort } from './address.js';
+
+const SHOWN_ELEMENTS = 5;
 
 /** Validates and converts the value of one option. */
 export interface OptionReader<Value> {
@@ -20,13 +22,15 @@ export type OptionReaders<Options> = {
 
 /**
  * @param owner the name of the function or class, for the error
+ * @param required the options that must be present
  * @returns the options that are present
- * @throws TypeError for an unknown name or an invalid value
+ * @throws TypeError for an unknown name, an invalid value or a missing option
  */
 export function readOptions<Options extends object>(
   owner: string,
-  given: Options,
+  given: { readonly [Name in keyof NoInfer<Options>]?: unknown },
   readers: OptionReaders<Options>,
+  required: readonly (keyof NoInfer<Options> & string)[] = [],
 ): Options {
   if (typeof given !== 'object' || given === null) throw new TypeError(`${owner} takes an object of options`);
   const names = Object.keys(readers) as (keyof Options & string)[];
@@ -37,7 +41,10 @@ export function readOptions<Options extends object>(
   const read: Partial<Options> = {};
   for (const name of names) {
     const value: unknown = given[name];
-    if (value === undefined || value === null) continue;
+    if (value === undefined || value === null) {
+      if (!required.includes(name)) continue;
+      throw new TypeError(`${owner} needs the option ${name}: ${readers[name].expected}`);
+    }
     const usable = readers[name].read(value);
     if (usable === undefined) {
       throw new TypeError(`${owner}: ${name} must be ${readers[name].expected}, not ${inWords(value)}`);
@@ -78,12 +85,22 @@ export const yesOrNo: OptionReader<boolean> = {
   read: (given) => (typeof given === 'boolean' ? given : undefined),
 };
 
+/** Addresses as objects or as `host:port`, in a list or in one text with commas. */
+export type AddressList = string | readonly (HostAndPort | string)[];
+
+/** The options, with any form of addresses in one of them. */
+export type WithAddressList<Options, Name extends keyof Options> = Omit<Options, Name> & {
+  readonly [Key in Name]: AddressList;
+};
+
 export const addresses: OptionReader<readonly HostAndPort[]> = {
-  expected: 'a list of { host, port }',
+  expected: "a list of { host, port } or 'host:port'",
   read: (given) => {
-    if (!Array.isArray(given)) return undefined;
-    const read = given.map((each: unknown) => {
-      const { host, port: itsPort } = Object(each) as Partial<Record<string, unknown>>;
+    const list: unknown = typeof given === 'string' ? (given.match(/[^\s,]+/g) ?? []) : given;
+    if (!Array.isArray(list)) return undefined;
+    const read = list.map((each: unknown) => {
+      const address = typeof each === 'string' ? parseAddress(each.trim()) : each;
+      const { host, port: itsPort } = Object(address) as Partial<Record<string, unknown>>;
       const usablePort = port.read(itsPort);
       return typeof host === 'string' && usablePort !== undefined ? { host, port: usablePort } : undefined;
     });
@@ -96,7 +113,17 @@ function numberFrom(given: unknown): number {
   return typeof given === 'number' ? given : NaN;
 }
 
+/** Objects are not shown, and neither are URLs, because they may have a password. */
 function inWords(value: unknown): string {
-  if (typeof value === 'string') return `'${value}'`;
-  return typeof value === 'object' || typeof value === 'function' ? `a ${typeof value}` : String(value);
+  if (typeof value === 'string') return /@|:\/\//.test(value) ? 'a URL' : `'${value}'`;
+  if (Array.isArray(value)) {
+    const shown = value
+      .slice(0, SHOWN_ELEMENTS)
+      .map((each) => (Array.isArray(each) ? 'a list' : inWords(each)));
+    return `[${[...shown, ...(value.length > SHOWN_ELEMENTS ? ['...'] : [])].join(', ')}]`;
+  }
+  if (typeof value === 'function') return 'a function';
+  if (typeof value !== 'object' || value === null) return String(value);
+  const names = Object.keys(value).slice(0, SHOWN_ELEMENTS);
+  return names.length === 0 ? 'an object' : `an object with ${names.join(', ')}`;
 }

@@ -52,6 +52,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
       exit: '{detail}',
       paused: '{member} is frozen',
       cut: '{member} is cut off from the other members',
+      link: '{detail}',
     },
     hasSubject: true,
     opens: true,

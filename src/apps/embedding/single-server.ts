@@ -1,5 +1,7 @@
 /** A topology of one server. */
-import { serverConfiguration } from '../topologies/configuration.js';
+import { linesWith, serverConfiguration } from '../topologies/configuration.js';
+import { flushMasters, type Roles } from '../topologies/control/roles.js';
+import { LabError } from '../topologies/errors.js';
 import { Member } from '../topologies/member.js';
 import {
   linesOf,
@@ -26,14 +28,12 @@ export class SingleServer extends Topology {
       ...place,
       master: null,
       password,
-      directives: [...this.networkDirectives(place.name), ...linesOf(options.serverDirectives, 0)],
+      directives: [...linesWith(this.networkDirectives(place.name)), ...linesOf(options.serverDirectives, 0)],
     });
     this.server = new Member(platform, {
       ...place,
-      role: 'server',
       engine: 'vedette',
       configuration,
-      ...(password === undefined ? {} : { password }),
     });
   }
 
@@ -47,6 +47,50 @@ export class SingleServer extends Topology {
 
   protected override async bringUp(leftMs: () => number): Promise<void> {
     await this.server.start(leftMs());
+  }
+}
+
+export class SingleRoles implements Roles {
+  constructor(private readonly server: Member) {}
+
+  master(): Promise<Member> {
+    return Promise.resolve(this.server);
+  }
+
+  masters(): Promise<readonly Member[]> {
+    return Promise.resolve([this.server]);
+  }
+
+  replicasOf(): Promise<readonly Member[]> {
+    return Promise.resolve([]);
+  }
+
+  noteMasters(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  successor(): Promise<string> {
+    return Promise.resolve('a single server has no replica');
+  }
+
+  async unsettled(): Promise<string | null> {
+    const { server } = this;
+    if (server.state !== 'running') return `${server.name} is ${server.state}`;
+    const role = await server.call('ROLE');
+    if (!Array.isArray(role)) return `${server.name} does not report its role`;
+    return role[0] === 'master' || role[3] === 'connected' ? null : `${server.name} is not in sync`;
+  }
+
+  notAsAtFirst(): Promise<string | null> {
+    return this.unsettled();
+  }
+
+  requestSwitchover(): Promise<void> {
+    return Promise.reject(new LabError('NOT_SUPPORTED', 'A single server has no replica'));
+  }
+
+  flush(): Promise<void> {
+    return flushMasters([this.server]);
   }
 }
 

@@ -9,6 +9,7 @@ import {
   wholeNumber,
   yesOrNo,
   type OptionReaders,
+  type WithAddressList,
 } from '../../client/options.js';
 import {
   listenTls,
@@ -112,8 +113,10 @@ const OPTIONS: OptionReaders<AnyProxyOptions> = {
 const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
   members: {
     expected: "a list of names such as 'a.example' or 'a.example:6379'",
-    read: (given) =>
-      Array.isArray(given) && given.every((name) => typeof name === 'string') ? given : undefined,
+    read: (given) => {
+      if (typeof given === 'string') return given.match(/[^\s,]+/g) ?? [];
+      return Array.isArray(given) && given.every((name) => typeof name === 'string') ? given : undefined;
+    },
   },
   password: passwordOption,
   cluster: yesOrNo,
@@ -130,9 +133,13 @@ const GROUP_OPTIONS = ['sentinels', 'name', 'replicaPort', 'maxReplicaLagMs', 's
  * @throws {ProxyError} CANNOT_LISTEN, REFUSED
  */
 export async function startProxy(
-  given: ProxyOptions | ClusterProxyOptions | MemberProxyOptions,
+  given:
+    | WithAddressList<ProxyOptions, 'sentinels'>
+    | WithAddressList<ClusterProxyOptions, 'cluster'>
+    | (Omit<MemberProxyOptions, 'members'> & { readonly members: string | readonly string[] }),
 ): Promise<StartedProxy> {
-  if (hasMembers(given)) return startForMembers(readOptions('startProxy', given, MEMBER_OPTIONS));
+  if (hasMembers(given))
+    return startForMembers(readOptions<MemberProxyOptions>('startProxy', given, MEMBER_OPTIONS));
   const options = readOptions<AnyProxyOptions>('startProxy', given, OPTIONS);
   if (options.cluster !== undefined) {
     refuseGroupOptions(options);

@@ -1,9 +1,9 @@
 /** One server, for a test. */
 import type { Reply } from '../../client/reply.js';
-import type { Member, MemberState } from '../topologies/member.js';
+import type { MemberState } from '../topologies/member.js';
 import type { IoredisOptions, NodeRedisOptions } from './connection-details.js';
 import type { TopologyEnvironment } from './topology-environment.js';
-import type { SingleServer } from './single-server.js';
+import { SingleRoles, type SingleServer } from './single-server.js';
 import { StartedTopology } from './started-topology.js';
 import type { TopologyMember } from './topology-member.js';
 
@@ -13,11 +13,8 @@ export class StartedServer extends StartedTopology {
   readonly server: TopologyMember;
 
   /** @internal */
-  constructor(
-    environment: TopologyEnvironment,
-    private readonly inner: SingleServer,
-  ) {
-    super(environment, inner);
+  constructor(environment: TopologyEnvironment, inner: SingleServer) {
+    super(environment, inner, new SingleRoles(inner.server));
     this.server = this.handleOf(inner.server);
   }
 
@@ -75,25 +72,5 @@ export class StartedServer extends StartedTopology {
   /** For `createClient(...)` of node-redis. */
   nodeRedis(): NodeRedisOptions {
     return this.server.nodeRedis();
-  }
-
-  protected override get firstMasters(): readonly Member[] {
-    return [this.inner.server];
-  }
-
-  protected override noteMasters(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  protected override notAsAtFirst(): Promise<string | null> {
-    return this.unsettled();
-  }
-
-  protected override async unsettled(): Promise<string | null> {
-    const { server } = this.inner;
-    if (server.state !== 'running') return `${server.name} is ${server.state}`;
-    const role = await server.call('ROLE');
-    if (!Array.isArray(role)) return `${server.name} does not report its role`;
-    return role[0] === 'master' || role[3] === 'connected' ? null : `${server.name} is not in sync`;
   }
 }

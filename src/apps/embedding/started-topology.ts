@@ -2,16 +2,14 @@
  * The functions of all started topologies: faults, the timeline, reset and stop. Functions for sentinels, clusters
  * and single servers are in files of their own.
  */
-import { isError } from '../../base/platform/is-error.js';
-import { LabError } from '../topologies/errors.js';
+import type { Roles } from '../topologies/control/roles.js';
+import type { TimelineEntry } from '../topologies/control/timeline.js';
+import type { TopologyControl } from '../topologies/control/topology-control.js';
 import type { Member } from '../topologies/member.js';
 import type { Topology } from '../topologies/topology.js';
-import { defaultLimitMs, waitUntil } from '../topologies/wait.js';
-import { CLIENTS } from '../../base/platform/embedded/index.js';
 import type { TlsCertificates } from '../topologies/topology-tls.js';
 import type { ClientAccess } from './client-access.js';
 import type { TopologyEnvironment } from './topology-environment.js';
-import type { TimelineEntry } from './timeline.js';
 import { TopologyMember } from './topology-member.js';
 
 /** A member, its name, or `clients` for all programs that are no members. */
@@ -27,18 +25,20 @@ export abstract class StartedTopology {
   readonly tls: Readonly<TlsCertificates> | null;
   /** @internal */
   protected readonly access: ClientAccess;
+  /** @internal */
+  protected readonly control: TopologyControl;
   private isStopped = false;
 
   /** @internal */
   protected constructor(
     private readonly environment: TopologyEnvironment,
     private readonly topology: Topology,
+    roles: Roles,
   ) {
+    this.control = environment.controlOf(topology, roles);
     this.tls = topology.tls?.certificates ?? null;
     this.access = { password: topology.password, tls: this.tls };
-    this.members = topology.members.map(
-      (member) => new TopologyMember(member, environment.timeline, this.access),
-    );
+    this.members = topology.members.map((member) => new TopologyMember(member, this.control, this.access));
   }
 
   /**
@@ -57,17 +57,13 @@ export abstract class StartedTopology {
    * @param right default: all members that are not on the left; clients reach both sides then
    */
   partition(left: readonly Side[], right?: readonly Side[]): void {
-    const onLeft = left.map((side) => this.partyOf(side));
-    const others = this.members.map(({ name }) => name).filter((name) => !onLeft.includes(name));
-    const onRight = right?.map((side) => this.partyOf(side)) ?? others;
-    this.environment.faults().partition(onLeft, onRight);
-    this.environment.timeline.fault({ fault: 'partition', left: onLeft, right: onRight });
+    const partiesOf = (sides: readonly Side[]): string[] => sides.map((side) => this.partyOf(side));
+    this.control.partition(partiesOf(left), right && partiesOf(right));
   }
 
   /** Ends all partitions, delays and losses of replies. Paused and killed members stay so. */
   heal(): void {
-    this.environment.faults().heal();
-    this.environment.timeline.fault({ fault: 'heal' });
+    this.control.heal();
   }
 
   /**
@@ -75,9 +71,7 @@ export abstract class StartedTopology {
    * @param delayMs delay in each direction; 0 ends the delay
    */
   slow(member: Side, delayMs: number): void {
-    const party = this.partyOf(member);
-    this.environment.faults().slow(party, delayMs);
-    this.environment.timeline.fault({ fault: 'slow', member: party, delayMs });
+    this.control.slow(this.partyOf(member), delayMs);
   }
 
   /**
@@ -85,9 +79,7 @@ export abstract class StartedTopology {
    * that lost data is reset afterwards, because its stream is incomplete.
    */
   dropReplies(member: Side): void {
-    const party = this.partyOf(member);
-    this.environment.faults().dropReplies(party);
-    this.environment.timeline.fault({ fault: 'drop-replies', member: party });
+    this.control.dropReplies(this.partyOf(member));
   }
 
   /**
@@ -95,7 +87,7 @@ export abstract class StartedTopology {
    * reported.
    */
   timeline(): readonly TimelineEntry[] {
-    return this.environment.timeline.soFar;
+    return this.control.timeline.soFar;
   }
 
   /**
@@ -104,8 +96,7 @@ export abstract class StartedTopology {
    * @throws {LabError} NOT_READY after `limitMs`, with the missing condition
    */
   async settled(limitMs?: number): Promise<void> {
-    await this.wait(limitMs, () => this.unsettled());
-    await this.noteMasters();
+    await this.control.settled(limitMs);
   }
 
   /**
@@ -114,15 +105,7 @@ export abstract class StartedTopology {
    * deleted. Otherwise they are restarted at the same addresses, and their connections are closed.
    */
   async reset(): Promise<void> {
-    const { environment, topology } = this;
-    if (!(await this.emptyInPlace())) {
-      // Links stay cut until all members have ended, so that no held data reaches the new ones.
-      await Promise.all(topology.members.map((member) => member.kill()));
-      environment.healQuietly();
-      await topology.startAnew();
-    }
-    environment.clearTimeline();
-    await this.noteMasters();
+    await this.control.reset();
   }
 
   /** Ends all members. No process, socket, timer or file of the topology remains. */
@@ -143,53 +126,12 @@ export abstract class StartedTopology {
     await this.stop();
   }
 
-  /** The first condition of {@link settled} that is not met, as text, or null. */
-  protected abstract unsettled(): Promise<string | null>;
-
-  /** The first difference from the initial state, as text, or null. */
-  protected abstract notAsAtFirst(): Promise<string | null>;
-
-  /** Records the present masters, to recognise the next failover. */
-  protected abstract noteMasters(): Promise<void>;
-
-  /** The initial masters. */
-  protected abstract readonly firstMasters: readonly Member[];
-
-  protected wait(limitMs: number | undefined, condition: () => Promise<string | null>): Promise<void> {
-    const { platform } = this.environment;
-    return waitUntil(platform, limitMs ?? defaultLimitMs(platform), condition);
-  }
-
   /** The public object for a member. */
   protected handleOf(member: Member): TopologyMember {
     return this.members[this.topology.members.indexOf(member)]!;
   }
 
-  /** Deletes the data of a topology without faults and failovers. False if there was one. */
-  private async emptyInPlace(): Promise<boolean> {
-    const isUp = this.members.every(({ state }) => state === 'running');
-    if (!isUp || this.environment.timeline.isDisturbed) return false;
-    try {
-      if ((await this.notAsAtFirst()) !== null) return false;
-      for (const master of this.firstMasters) {
-        await Promise.all([
-          master.call('FLUSHALL'),
-          master.call('FUNCTION', 'FLUSH'),
-          master.call('SCRIPT', 'FLUSH'),
-        ]);
-      }
-      await this.settled();
-      return true;
-    } catch (error) {
-      // A command was refused, or a member does not reply. The members are then restarted.
-      if (isError(error)) return false;
-      throw error;
-    }
-  }
-
   private partyOf(side: Side): string {
-    const name = typeof side === 'string' ? side : side.name;
-    if (name === CLIENTS || this.members.some((member) => member.name === name)) return name;
-    throw new LabError('UNKNOWN_MEMBER', `There is no member ${name}`);
+    return this.control.partyNamed(typeof side === 'string' ? side : side.name);
   }
 }

@@ -3,16 +3,17 @@
  * faults, the timeline, and the resources to free at the end.
  */
 import { LocalObserver, type LocalTopology } from '../../operations/monitoring/live/local-observer.js';
-import { LabError } from '../topologies/errors.js';
-import { FaultNetwork } from '../topologies/fault-network.js';
+import { LinkFaults } from '../topologies/control/link-faults.js';
+import type { Roles } from '../topologies/control/roles.js';
+import { Timeline } from '../topologies/control/timeline.js';
+import { TopologyControl } from '../topologies/control/topology-control.js';
+import { canRelay, FaultNetwork } from '../topologies/fault-network.js';
 import { ReservedPorts } from '../topologies/ports/reserved-ports.js';
 import { writeCertificates, type TlsCertificates, type TopologyTls } from '../topologies/topology-tls.js';
-import { temporaryDirectory, type TopologySettings } from '../topologies/topology.js';
+import { temporaryDirectory, type Topology, type TopologySettings } from '../topologies/topology.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { LinkFaults } from './link-faults.js';
 import { EmbeddedPlatform } from './embedded-platform.js';
 import type { CommonOptions } from './options.js';
-import { Timeline } from './timeline.js';
 
 /** The directory of topologies whose files are in memory. */
 const MEMORY_DIRECTORY = '/vedette';
@@ -49,8 +50,7 @@ export class TopologyEnvironment {
     };
     const place = options.dir === undefined ? {} : { directory: options.dir };
     if (options.processes === true) {
-      // Only Linux has the loopback addresses that identify the opener of a connection.
-      const network = base.processes.operatingSystem.startsWith('Linux') ? new FaultNetwork(base) : null;
+      const network = canRelay(base) ? new FaultNetwork(base) : null;
       this.platform = base;
       this.links = network === null ? null : new LinkFaults(network);
       // The topology closes its network itself.
@@ -69,15 +69,14 @@ export class TopologyEnvironment {
     }
   }
 
-  /** @throws LabError NOT_SUPPORTED where links cannot be cut */
-  faults(): LinkFaults {
-    if (this.links !== null) return this.links;
-    throw new LabError('NOT_SUPPORTED', 'Links between processes can be cut on Linux only');
-  }
-
-  /** Ends all faults without an entry in the timeline. */
-  healQuietly(): void {
-    this.links?.heal();
+  controlOf(topology: Topology, roles: Roles): TopologyControl {
+    return new TopologyControl(this.platform, {
+      topology,
+      roles,
+      timeline: this.timeline,
+      links: this.links ?? 'Links between processes can be cut on Linux only',
+      catchUp: async () => this.observer?.catchUp(),
+    });
   }
 
   /** The paths of files with the certificates. They are written at the first call if the members' files are in memory. */
@@ -96,12 +95,6 @@ export class TopologyEnvironment {
     });
     // A test may end the master before the observer has found it. The observer then finds the next one.
     observer.start().catch(() => undefined);
-  }
-
-  /** Empties the timeline, also of the steps that are only in the logs so far. */
-  clearTimeline(): void {
-    this.observer?.readLogs();
-    this.timeline.clear();
   }
 
   /** Frees all resources. Resolves when the sockets are closed. */

@@ -1,5 +1,6 @@
 /** The public object for a member of a started topology. */
 import type { Reply } from '../../client/reply.js';
+import type { TopologyControl } from '../topologies/control/topology-control.js';
 import type { Member, MemberState } from '../topologies/member.js';
 import type { MemberRole } from '../topologies/programs.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
@@ -11,14 +12,13 @@ import {
   type IoredisOptions,
   type NodeRedisOptions,
 } from './connection-details.js';
-import type { Timeline } from './timeline.js';
 
 /** A server, sentinel or cluster node. Its name, address and port never change. */
 export class TopologyMember {
   /** @internal */
   constructor(
     private readonly member: Member,
-    private readonly timeline: Timeline,
+    private readonly control: TopologyControl,
     private readonly access: ClientAccess,
   ) {}
 
@@ -54,8 +54,7 @@ export class TopologyMember {
    * has ended. It has no effect on a member that is down.
    */
   async kill(): Promise<void> {
-    this.timeline.fault({ fault: 'kill', member: this.name });
-    await this.member.kill();
+    await this.control.kill(this.member);
   }
 
   /**
@@ -63,8 +62,7 @@ export class TopologyMember {
    * @throws {LabError} WRONG_STATE if the member is not running
    */
   pause(): void {
-    this.member.pause();
-    this.timeline.fault({ fault: 'pause', member: this.name });
+    this.control.pause(this.member);
   }
 
   /**
@@ -72,8 +70,7 @@ export class TopologyMember {
    * @throws {LabError} WRONG_STATE if the member is not paused
    */
   resume(): void {
-    this.member.resume();
-    this.timeline.fault({ fault: 'resume', member: this.name });
+    this.control.resume(this.member);
   }
 
   /**
@@ -81,8 +78,7 @@ export class TopologyMember {
    * the member replies. It may not have the data of its master yet; see {@link StartedTopology.settled}.
    */
   async restart(): Promise<void> {
-    this.timeline.fault({ fault: 'restart', member: this.name });
-    await this.member.restart();
+    await this.control.restart(this.member);
   }
 
   /**

@@ -54,7 +54,7 @@ export function sentinelConfiguration(sentinel: SentinelConfiguration): string[]
     `sentinel down-after-milliseconds ${name} ${sentinel.downAfterMs}`,
     `sentinel failover-timeout ${name} ${sentinel.failoverTimeoutMs}`,
     `sentinel parallel-syncs ${name} ${sentinel.parallelSyncs}`,
-    ...(password === undefined ? [] : [`sentinel auth-pass ${name} ${password}`]),
+    ...(password === undefined ? [] : [`sentinel auth-pass ${name} ${quote(password)}`]),
     ...sentinel.directives,
   ];
 }
@@ -76,9 +76,9 @@ export function resumedConfiguration(
   return changed.filter((line) => line !== '');
 }
 
-/** The lines for values by the words before them. */
-export function linesWith(values: Readonly<Record<string, string>>): string[] {
-  return Object.entries(values).map(([words, value]) => `${words} ${value}`);
+/** The lines for values by the words before them. Null stands for no line. */
+export function linesWith(values: Readonly<Record<string, string | null>>): string[] {
+  return Object.entries(values).flatMap(([words, value]) => (value === null ? [] : `${words} ${value}`));
 }
 
 function commonLines({ address, listening, directory }: CommonConfiguration): string[] {

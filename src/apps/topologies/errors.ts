@@ -11,6 +11,8 @@
  * - `DIRECTORY_IN_USE`: another run of `vedette up` uses the directory.
  * - `OTHER_TOPOLOGY`: the directory has a topology other than the requested one.
  * - `BAD_DIRECTORY`: a part of the topology is missing in its directory.
+ * - `BAD_CONFIGURATION`: a configuration file of the user cannot be used. Nothing was started.
+ * - `BAD_REQUEST`: a request to the control of a topology is malformed, or has failed.
  * - `NOT_WRITABLE`: a requested file cannot be written. Nothing was started.
  */
 export type LabErrorCode =
@@ -24,6 +26,8 @@ export type LabErrorCode =
   | 'DIRECTORY_IN_USE'
   | 'OTHER_TOPOLOGY'
   | 'BAD_DIRECTORY'
+  | 'BAD_CONFIGURATION'
+  | 'BAD_REQUEST'
   | 'NOT_WRITABLE';
 
 export class LabError extends Error {

@@ -9,7 +9,15 @@
  * A cut link drops no data. Bytes that are sent meanwhile, and the end of a connection, are delivered after the
  * link is healed. This works on Linux only, because other systems have a single loopback address.
  */
-import type { Connection, Listener, Platform, Timer } from '../../base/platform/platform.js';
+import type { HostAndPort } from '../../client/address.js';
+import type {
+  Address,
+  Connection,
+  Listener,
+  Network,
+  Platform,
+  Timer,
+} from '../../base/platform/platform.js';
 import { CLIENTS, OPEN_LINKS, type LinkRule, type Party } from '../../base/platform/embedded/index.js';
 import { LabError } from './errors.js';
 
@@ -17,15 +25,76 @@ export type { LinkRule, Party } from '../../base/platform/embedded/index.js';
 
 export const RELAY_HOST = '127.0.0.1';
 
+/** Makes a topology reachable from other machines. */
+export interface Exposure {
+  /** The addresses on which the relays listen besides 127.0.0.1. */
+  readonly hosts: readonly string[];
+  /** The numeric address that the members announce. */
+  readonly announcedHost: string;
+}
+
+/** Sees the data of one client's connection, and returns the bytes to pass on. */
+export interface Tap {
+  /** Called when the client has sent them. */
+  fromClient(bytes: Buffer): Buffer;
+  /** Called when the client gets them. */
+  toClient(bytes: Buffer): Buffer;
+  /** The client has closed the connection, or is told that it is closed. */
+  close(): void;
+}
+
+/** Whether this system has the loopback addresses that identify the opener of a connection. */
+export function canRelay({ processes }: Pick<Platform, 'processes'>): boolean {
+  return processes.operatingSystem.startsWith('Linux');
+}
+
+/** The network of a process whose connections all come from this address. */
+export function connectingFrom(network: Network, sourceAddress: string): Network {
+  return {
+    listen: (...args) => network.listen(...args),
+    resolve: (...args) => network.resolve(...args),
+    useAddressBook: (book) => network.useAddressBook?.(book),
+    connect: (address, options, handler) =>
+      network.connect(address, 'path' in address ? options : { sourceAddress, ...options }, handler),
+  };
+}
+
+/** Gives a member of `vedette serve` its address. Its servers have the directive `bind-source-addr` for that. */
+export const SOURCE_ADDRESS_VARIABLE = 'VEDETTE_RELAYED_FROM';
+
+/** The platform of a process that a topology may have started as a member. */
+export function withSourceAddress(platform: Platform): Platform {
+  const address = platform.processes.environment[SOURCE_ADDRESS_VARIABLE] ?? '';
+  return address === '' ? platform : { ...platform, network: connectingFrom(platform.network, address) };
+}
+
 export class FaultNetwork {
+  /** The host in the addresses of all members. */
+  readonly announcedHost: string;
+  /** Makes the tap for a new connection of a client to a port; null: that connection gets none. */
+  tapFor: (port: number) => Tap | null = () => null;
   private rule = OPEN_LINKS;
   private readonly parties = new Map<string, Party>();
   /** By port. */
-  private readonly listeners = new Map<number, Listener>();
+  private readonly listeners = new Map<number, Listener[]>();
+  /** The member behind each port. */
+  private readonly targets = new Map<number, HostAndPort>();
   private isClosed = false;
   private readonly pipes = new Set<Pipe>();
+  private readonly outerHosts: readonly string[];
 
-  constructor(readonly platform: Pick<Platform, 'network' | 'timers' | 'clock'>) {}
+  constructor(
+    readonly platform: Pick<Platform, 'network' | 'timers' | 'clock'>,
+    exposure: Exposure = { hosts: [], announcedHost: RELAY_HOST },
+  ) {
+    this.announcedHost = exposure.announcedHost;
+    this.outerHosts = exposure.hosts;
+  }
+
+  /** False if the members reach each other through a NAT, which hides the opener of a connection. */
+  get canApplyFaults(): boolean {
+    return [RELAY_HOST, ...this.outerHosts].includes(this.announcedHost);
+  }
 
   /** The address on which a member listens, and from which it connects. */
   hostOfMember(name: Party): string {
@@ -37,33 +106,49 @@ export class FaultNetwork {
     return this.addressFor(side, '127.0.2');
   }
 
-  /** Lines that the configuration of each member needs. */
-  directivesOf(member: Party): string[] {
-    return [`bind-source-addr ${this.hostOfMember(member)}`, 'protected-mode no'];
+  /** The address from which a member connects; null for any. */
+  sourceOfMember(name: Party): string | null {
+    return this.canApplyFaults ? this.hostOfMember(name) : null;
   }
 
-  /** Relays connections to this port of 127.0.0.1 to the member, unless that is done already. */
+  /** Relays connections to this port to the member, unless that is done already. */
   async relay(member: Party, port: number): Promise<void> {
     if (this.listeners.has(port)) return;
     const target = { host: this.hostOfMember(member), port };
-    const listener = await new Promise<Listener>((resolve, reject) => {
-      this.platform.network.listen(
-        { host: RELAY_HOST, port },
-        {},
-        (accepted) => this.accept(accepted, member, target),
-        (error, ready) => {
-          if (ready !== null) resolve(ready);
-          else reject(new LabError('PORT_IN_USE', `Port ${port}: ${error?.message}`));
-        },
-      );
-    });
-    if (this.isClosed) listener.close();
-    else this.listeners.set(port, listener);
+    this.targets.set(port, target);
+    await this.listen([RELAY_HOST, ...this.outerHosts], port, member, target);
+  }
+
+  /** A network whose connections to announced addresses go straight to the members, so that no fault affects them. */
+  bypassing(network: Network): Network {
+    const direct = (address: Address): Address =>
+      'port' in address && address.host === this.announcedHost
+        ? (this.targets.get(address.port) ?? address)
+        : address;
+    return {
+      listen: (...args) => network.listen(...args),
+      resolve: (...args) => network.resolve(...args),
+      connect: (address, options, handler) => network.connect(direct(address), options, handler),
+    };
+  }
+
+  /**
+   * Relays connections from other machines to a listener on 127.0.0.1 that is no member.
+   * @returns its address for clients
+   */
+  async expose(target: HostAndPort): Promise<HostAndPort> {
+    await this.listen(this.outerHosts, target.port, CLIENTS, target);
+    return { host: this.announcedHost, port: target.port };
+  }
+
+  /** Relays connections to a port of 127.0.0.1 to a listener that is no member, so that they can have a tap. */
+  forward(port: number, target: HostAndPort): Promise<void> {
+    return this.listen([RELAY_HOST], port, CLIENTS, target);
   }
 
   /** Refuses new connections to this port until the next {@link relay}. */
   refuse(port: number): void {
-    this.listeners.get(port)?.close();
+    for (const listener of this.listeners.get(port) ?? []) listener.close();
     this.listeners.delete(port);
   }
 
@@ -79,8 +164,34 @@ export class FaultNetwork {
 
   close(): void {
     this.isClosed = true;
-    for (const listener of this.listeners.values()) listener.close();
+    for (const port of [...this.listeners.keys()]) this.refuse(port);
     for (const pipe of [...this.pipes]) pipe.destroy();
+  }
+
+  private async listen(
+    hosts: readonly string[],
+    port: number,
+    party: Party,
+    target: HostAndPort,
+  ): Promise<void> {
+    const listeners: Listener[] = [];
+    this.listeners.set(port, listeners);
+    for (const host of hosts) {
+      const listener = await new Promise<Listener>((resolve, reject) => {
+        this.platform.network.listen(
+          { host, port },
+          {},
+          (accepted) => this.accept(accepted, party, target),
+          (error, ready) => {
+            if (ready !== null) resolve(ready);
+            else reject(new LabError('PORT_IN_USE', `Port ${port}: ${error?.message}`));
+          },
+        );
+      });
+      const isWanted = !this.isClosed && this.listeners.get(port) === listeners;
+      if (isWanted) listeners.push(listener);
+      else listener.close();
+    }
   }
 
   private addressFor(party: Party, network: string): string {
@@ -91,9 +202,10 @@ export class FaultNetwork {
     return address;
   }
 
-  private accept(accepted: Connection, member: Party, target: { host: string; port: number }): void {
+  private accept(accepted: Connection, member: Party, target: HostAndPort): void {
     const initiator = this.parties.get(accepted.remoteAddress) ?? CLIENTS;
-    const back = new Pipe(this, member, initiator, accepted, true);
+    const tap = initiator === CLIENTS ? this.tapFor(accepted.localPort) : null;
+    const back = new Pipe(this, member, initiator, accepted, true, true, tap);
     const inert = { onConnect() {}, onDrain() {}, onData() {}, onEnd() {}, onClose() {} };
     const server = this.platform.network.connect(
       target,
@@ -103,15 +215,23 @@ export class FaultNetwork {
         onConnect: () => there.open(),
         onData: (chunk) => back.push(chunk),
         onEnd: () => back.push(null),
-        onClose: () => back.push(null),
+        onClose: () => {
+          back.push(null);
+          // If the member has refused the connection, the data for it would wait for ever.
+          there.open();
+        },
       },
     );
     const there = new Pipe(this, initiator, member, server, false, false);
+    const onEnd = (): void => {
+      tap?.close();
+      there.push(null);
+    };
     accepted.handler = {
       ...inert,
-      onData: (chunk) => there.push(chunk),
-      onEnd: () => there.push(null),
-      onClose: () => there.push(null),
+      onData: (chunk) => there.push(tap?.fromClient(chunk) ?? chunk),
+      onEnd,
+      onClose: onEnd,
     };
   }
 
@@ -146,8 +266,15 @@ class Pipe {
     /** True for the direction from the member back to the side that opened the connection. */
     private readonly carriesReplies: boolean,
     private isOpen = true,
+    /** Only in the direction to a client. */
+    private readonly tap: Tap | null = null,
   ) {
     network.register(this);
+  }
+
+  /** No fault applies to a party's connections to itself. */
+  private get rule(): LinkRule {
+    return this.from === this.to ? OPEN_LINKS : this.network.currentRule;
   }
 
   /** The target is connected. */
@@ -158,7 +285,8 @@ class Pipe {
 
   /** @param bytes null for the end */
   push(bytes: Buffer | null): void {
-    const { platform, currentRule } = this.network;
+    const { platform } = this.network;
+    const currentRule = this.rule;
     const dueMs = platform.clock.monotonicMs() + currentRule.delayMs(this.from, this.to);
     this.lastDueMs = Math.max(this.lastDueMs, dueMs);
     // The platform's buffer is valid during the call only.
@@ -168,7 +296,8 @@ class Pipe {
 
   /** Delivers all data that the present rule allows. */
   pump(): void {
-    const { platform, currentRule } = this.network;
+    const { platform } = this.network;
+    const currentRule = this.rule;
     this.timer?.cancel();
     this.timer = null;
     if (currentRule.isCut(this.from, this.to)) return;
@@ -196,7 +325,8 @@ class Pipe {
         return;
       }
       this.queue.shift();
-      this.target.write(head.bytes);
+      const bytes = this.tap?.toClient(head.bytes) ?? head.bytes;
+      if (bytes.length > 0) this.target.write(bytes);
     }
   }
 

@@ -6,6 +6,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import { credentialsFromText } from '../../client/credentials.js';
 import { infoFields } from '../../client/info.js';
 import type { Reply } from '../../client/reply.js';
 import type { ChildExit, ChildProcess, Platform } from '../../base/platform/platform.js';
@@ -28,6 +29,10 @@ export interface MemberOptions {
   readonly clients?: ClientPlatform;
   /** As text, not as bytes. */
   readonly password?: string;
+  /** The user of `password`. Default: the default user. */
+  readonly username?: string;
+  /** Other users of the machine must not read its files. */
+  readonly isPrivate?: boolean;
   /** The process runs in a session of its own, so that Ctrl-C on the terminal does not end it. */
   readonly ownSession?: boolean;
   /** Ends the process if this process dies without doing so. */
@@ -62,6 +67,7 @@ const CONNECTION_TIMEOUT_MS = 2000;
 const CALL_TIMEOUT_MS = 10_000;
 export const CONFIGURATION_FILE = 'member.conf';
 const CONFIGURATION_MODE = 0o644;
+const PRIVATE_DIRECTORY_MODE = 0o700;
 export const LOG_FILE = 'member.log';
 
 export class Member extends EventEmitter<MemberEvents> {
@@ -94,8 +100,7 @@ export class Member extends EventEmitter<MemberEvents> {
     this.directory = options.directory;
     this.configurationFile = `${options.directory}/${CONFIGURATION_FILE}`;
     this.logFile = `${options.directory}/${LOG_FILE}`;
-    if (options.command === undefined) this.writeConfiguration();
-    else platform.disk.makeDirectorySync(this.directory);
+    this.writeConfiguration();
   }
 
   get state(): MemberState {
@@ -194,11 +199,10 @@ export class Member extends EventEmitter<MemberEvents> {
    * @param timeoutMs limit for connecting, and for each reply
    */
   async openConnection(timeoutMs = CONNECTION_TIMEOUT_MS): Promise<ClientConnection> {
-    const { address, clients = this.platform, password } = this.options;
-    const credentials = password === undefined ? {} : { password: bytesFromText(password) };
+    const { address, clients = this.platform, username, password } = this.options;
     return ClientConnection.connect(clients, {
       address,
-      ...credentials,
+      ...credentialsFromText(username, password),
       connectTimeoutMs: timeoutMs,
       callTimeoutMs: timeoutMs,
     });
@@ -207,6 +211,14 @@ export class Member extends EventEmitter<MemberEvents> {
   /** The value after these words in the initial configuration; null if no line begins with them. */
   configured(words: string): string | null {
     return valueOf(this.options.configuration, words);
+  }
+
+  /** The value after these words in the present configuration file, which the process rewrites. */
+  saved(words: string): string | null {
+    return valueOf(
+      this.platform.disk.readFileSync(this.configurationFile).toString('utf8').split('\n'),
+      words,
+    );
   }
 
   /** The value of a field of INFO; undefined if there is no such field. */
@@ -222,8 +234,10 @@ export class Member extends EventEmitter<MemberEvents> {
 
   private writeConfiguration(furtherLines: readonly string[] = []): void {
     const { disk } = this.platform;
-    disk.makeDirectorySync(this.directory);
-    const lines = [...this.options.configuration, ...furtherLines];
+    const { isPrivate, command, configuration } = this.options;
+    disk.makeDirectorySync(this.directory, isPrivate === true ? PRIVATE_DIRECTORY_MODE : undefined);
+    if (command !== undefined && this.options.isSupervisor !== true) return;
+    const lines = [...configuration, ...furtherLines];
     const text = bytesFromText(lines.join('\n') + '\n');
     disk.replaceFileSync(this.configurationFile, Buffer.from(text, 'latin1'), CONFIGURATION_MODE);
   }

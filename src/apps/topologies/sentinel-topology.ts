@@ -46,7 +46,7 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly sentinels?: readonly Engine[];
   /** The master's port. The other servers have the next ports. Default: free ports. */
   readonly firstPort?: number;
-  /** With `firstPort`: the port of the first sentinel. The others have the next ports. Default: 20000 above `firstPort`. */
+  /** The port of the first sentinel. The others have the next ports. Default: 20000 above `firstPort`, or else free ports. */
   readonly firstSentinelPort?: number;
   /** Starts a proxy in front of the master, at this port; 0 is any free port. Default: no proxy. */
   readonly proxyPort?: number;
@@ -140,7 +140,8 @@ export class SentinelTopology extends Topology {
   }
 
   override async startAnew(): Promise<void> {
-    const epochs = await Promise.all(this.sentinels.map((sentinel) => this.epochOf(sentinel)));
+    // The files also have the epochs of sentinels that are down.
+    const epochs = this.sentinels.map((sentinel) => Number(sentinel.saved('sentinel current-epoch') ?? 0));
     this.firstEpoch = maxOf(epochs, this.firstEpoch) + 1;
     await super.startAnew();
   }
@@ -221,7 +222,8 @@ export class SentinelTopology extends Topology {
     const { password, serverDirectives, kept, isDurable } = this.options;
     const place = this.placeOf(`server-${index + 1}`, port);
     const count = ports.servers.length;
-    const master = port === ports.master ? null : { host: HOST, port: ports.master };
+    const master = port === ports.master ? null : { host: this.host, port: ports.master };
+    const network = this.networkDirectives(place.name, 'replica-announce-ip');
     const configuration =
       kept === undefined
         ? serverConfiguration({
@@ -229,13 +231,15 @@ export class SentinelTopology extends Topology {
             master,
             password,
             directives: [
-              ...this.networkDirectives(place.name, `replica-announce-ip ${HOST}`),
+              ...linesWith(network),
               ...durableDirectives(isDurable, count),
               ...linesOf(serverDirectives, index),
             ],
           })
         : resumedConfiguration(kept.servers[index]!.lines, place.directory, {
             ...place.listening,
+            bind: place.address.host,
+            ...network,
             appendonly: 'yes',
             slaveof: null,
             replicaof: master === null ? null : `${master.host} ${master.port}`,
@@ -244,17 +248,16 @@ export class SentinelTopology extends Topology {
     const engine = enginesOf(this.options.servers)[index]!;
     return new Member(this.platform, {
       ...place,
-      role: 'server',
       engine,
       configuration,
-      ...(password === undefined ? {} : { password }),
     });
   }
 
   private makeSentinel(index: number, port: number, ports: Ports): Member {
     const { options } = this;
     const { kept, downAfterMs } = options;
-    const place = this.placeOf(`sentinel-${index + 1}`, port);
+    const place = this.placeOf(`sentinel-${index + 1}`, port, 'sentinel');
+    const network = this.networkDirectives(place.name, 'sentinel announce-ip');
     const downAfter = `sentinel down-after-milliseconds ${this.masterName}`;
     const engine = enginesOf(options.sentinels)[index]!;
     const isFast = options.isFast === true && engine === 'vedette';
@@ -264,25 +267,27 @@ export class SentinelTopology extends Topology {
         ? sentinelConfiguration({
             ...place,
             masterName: this.masterName,
-            master: { host: HOST, port: ports.master },
+            master: { host: this.host, port: ports.master },
             quorum: options.quorum ?? Math.floor(ports.sentinels.length / 2) + 1,
             downAfterMs: downAfterMs ?? DEFAULTS.downAfterMs,
             failoverTimeoutMs: options.failoverTimeoutMs ?? DEFAULT_FAILOVER_TIMEOUT_MS,
             parallelSyncs: options.parallelSyncs ?? DEFAULTS.parallelSyncs,
             password: options.password,
             directives: [
-              ...this.networkDirectives(place.name, `sentinel announce-ip ${HOST}`),
+              ...linesWith(network),
               ...linesWith(fast),
               ...linesOf(options.sentinelDirectives, index),
             ],
           })
         : resumedConfiguration(kept.sentinels[index]!.lines, place.directory, {
             ...place.listening,
+            bind: place.address.host,
+            ...network,
             ...(downAfterMs === undefined ? {} : { [downAfter]: String(downAfterMs) }),
             ...fast,
             ...this.masterChange(kept.sentinels[index]!, ports.master),
           });
-    return new Member(this.platform, { ...place, role: 'sentinel', engine, configuration });
+    return new Member(this.platform, { ...place, engine, configuration });
   }
 
   /** Lines for a sentinel that missed the last failover. It learns the replicas from the master. */
@@ -317,11 +322,15 @@ async function choosePorts(
   const servers = enginesOf(options.servers);
   const sentinels = enginesOf(options.sentinels);
   if (firstPort === undefined) {
-    const found = await findPorts(servers.length + sentinels.length, 0);
+    const { firstSentinelPort } = options;
+    const given =
+      firstSentinelPort === undefined ? [] : sentinels.map((_, index) => firstSentinelPort + index);
+    await requireFreePorts(platform, given);
+    const found = await findPorts(servers.length + sentinels.length - given.length, 0);
     return {
       master: found[0]!,
       servers: found.slice(0, servers.length),
-      sentinels: found.slice(servers.length),
+      sentinels: [...given, ...found.slice(servers.length)],
     };
   }
   const ports = portsOfSentinelTopology(

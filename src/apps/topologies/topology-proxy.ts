@@ -4,6 +4,7 @@ import { createLogger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { Proxy } from '../../proxy/proxy.js';
 import type { ProxySettings } from '../../proxy/settings.js';
+import { discoveryLogins } from '../../operations/monitoring/live/local-observer.js';
 import { HOST, type Topology } from './topology.js';
 
 export interface TopologyProxy {
@@ -23,12 +24,12 @@ export interface TopologyProxy {
  */
 export async function startTopologyProxy(
   platform: Platform,
-  group: Pick<Topology, 'forClients' | 'password' | 'tls'>,
+  group: Pick<Topology, 'forClients' | 'logins' | 'tls' | 'network'>,
   servers: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
   port: number,
 ): Promise<TopologyProxy> {
   const { clock, timers, random, hash, memory } = platform;
-  const { password, tls } = group;
+  const { logins, tls, network } = group;
   const proxy = new Proxy(
     { clock, timers, random, hash, memory, network: group.forClients().network },
     {
@@ -36,7 +37,7 @@ export async function startTopologyProxy(
       host: HOST,
       port,
       shutdownTimeoutMs: 0,
-      ...(password === undefined ? {} : { masterPassword: password }),
+      ...discoveryLogins(logins),
       ...(tls === null ? {} : { listenTls: () => tls.serverSettings }),
     },
     createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' }),
@@ -44,8 +45,13 @@ export async function startTopologyProxy(
   await new Promise<void>((resolve, reject) =>
     proxy.start((error) => (error === null ? resolve() : reject(error))),
   );
+  const close = (): Promise<void> => new Promise((resolve) => proxy.stop(resolve));
+  const exposed = await network?.expose(proxy.address!).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
   return {
-    address: proxy.address!,
+    address: exposed ?? proxy.address!,
     get failovers() {
       return proxy.counters.failovers;
     },
@@ -53,6 +59,6 @@ export async function startTopologyProxy(
       return proxy.counters.clients;
     },
     forgetCluster: () => proxy.forgetCluster(),
-    close: () => new Promise((resolve) => proxy.stop(resolve)),
+    close,
   };
 }

@@ -7,15 +7,17 @@
  */
 import type { HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
+import { credentialsFromText, type Credentials } from '../../client/credentials.js';
 import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { LabError } from './errors.js';
 import { RELAY_HOST, type FaultNetwork } from './fault-network.js';
+import type { Access } from './imported/access.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
 import { isPortFree, LAST_PORT } from './ports/ports.js';
 import { ProcessGuard } from './process-guard.js';
-import type { Engine } from './programs.js';
+import type { Engine, MemberRole } from './programs.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
 import { TopologyTls } from './topology-tls.js';
 import { defaultLimitMs } from './wait.js';
@@ -28,6 +30,8 @@ export interface TopologySettings {
   readonly directory?: string;
   /** The password of all servers, for clients and for replication. */
   readonly password?: string;
+  /** The logins of members whose lines come from the user's files. It replaces `password`. */
+  readonly access?: Access;
   /**
    * Each master acknowledges a write only when enough replicas have it too, so that no failover loses it. All servers must be
    * Vedette's. A topology that an earlier run left keeps its mode if this is absent.
@@ -60,6 +64,12 @@ export interface TopologySettings {
   readonly startTimeoutMs?: number;
 }
 
+/** As text. Both are absent if no login is needed. */
+export interface Login {
+  readonly username?: string;
+  readonly password?: string;
+}
+
 export type Directives = readonly string[] | ((index: number) => readonly string[]);
 
 /** Finds `count` free ports. The port `companionDistance` above each of them is free as well. */
@@ -70,15 +80,19 @@ export const HOST = RELAY_HOST;
  * With this line each change is written to a file before its reply, so the directory has the data however the run
  * ends.
  */
-export const KEEPING_DATA: Directives = ['appendonly yes'];
+export const KEEPING_DATA: readonly string[] = ['appendonly yes'];
 /** Number of attempts with other ports, if another program takes a free port first. */
 const PORT_ATTEMPTS = 3;
 const ENDING_LIMIT_MS = 3000;
 const ENDING_CHECK_MS = 50;
 
 export abstract class Topology {
-  /** The password of the servers. */
+  /** The password of the servers' default user. */
   readonly password: string | undefined;
+  /** The logins with which this program reaches the members. */
+  readonly logins: Readonly<Record<MemberRole, Login>>;
+  /** The host in the members' announced addresses. */
+  readonly host: string;
   readonly directory: string;
   /** Null without TLS. */
   readonly tls: TopologyTls | null;
@@ -93,7 +107,13 @@ export abstract class Topology {
     protected readonly platform: Platform,
     private readonly common: TopologySettings,
   ) {
-    this.password = common.password;
+    const { access, password } = common;
+    this.password = access === undefined ? password : access.passwords.server;
+    this.logins =
+      access === undefined
+        ? { server: password === undefined ? {} : { password }, sentinel: {} }
+        : { server: access.control, sentinel: access.control };
+    this.host = common.network?.announcedHost ?? HOST;
     this.isTemporary = common.directory === undefined;
     this.directory = platform.disk.absolutePath(common.directory ?? temporaryDirectory(platform));
     this.guard = new ProcessGuard(platform.processes, this.isTemporary ? this.directory : null);
@@ -103,9 +123,24 @@ export abstract class Topology {
     this.tls = common.hasTls === true ? new TopologyTls(platform, this.directory) : null;
   }
 
+  /** The login at the servers and at the proxy, for a connection. */
+  get serverCredentials(): Credentials {
+    return credentialsFromText(this.logins.server.username, this.logins.server.password);
+  }
+
+  /** The password of the sentinels' default user. */
+  get sentinelPassword(): string | undefined {
+    return this.common.access?.passwords.sentinel;
+  }
+
   /** The network between the members, if their links can be cut. */
   get network(): FaultNetwork | undefined {
     return this.common.network;
+  }
+
+  /** The address at which clients reach a member. */
+  clientAddressOf(member: Member): HostAndPort {
+    return member.announced;
   }
 
   /** The platform for connections to the members: this process's own, or the given one. */
@@ -168,31 +203,50 @@ export abstract class Topology {
 
   protected abstract openRelays(): Promise<void>;
 
-  /** The lines that the network between the members needs in a member's configuration. */
-  protected networkDirectives(name: string, ...announcing: readonly string[]): readonly string[] {
+  /**
+   * The lines that the network between the members needs in a member's configuration: values by the words before them. Without a
+   * network they are null, which removes those of an earlier run.
+   * @param announcing the directives for the announced host
+   */
+  protected networkDirectives(name: string, ...announcing: readonly string[]): Record<string, string | null> {
     const { network } = this.common;
-    return network === undefined ? [] : [...network.directivesOf(name), ...announcing];
+    return {
+      'bind-source-addr': network?.sourceOfMember(name) ?? null,
+      ...(network === undefined ? {} : { 'protected-mode': 'no' }),
+      ...Object.fromEntries(announcing.map((words) => [words, network?.announcedHost ?? null])),
+    };
   }
 
-  /** Opens the relays of the network for these members, if there is a network. */
-  protected async relay(members: readonly Member[], portDistance = 0): Promise<void> {
-    const { network, isFast } = this.common;
+  /**
+   * Opens the relays of the network for these members, if there is a network.
+   * @param portsOf the ports of a member; by default that of its address
+   */
+  protected async relay(
+    members: readonly Member[],
+    portsOf = (member: Member): readonly number[] => [member.address.port],
+  ): Promise<void> {
+    const { network } = this.common;
     if (network === undefined) return;
     for (const member of members) {
-      const port = member.address.port + portDistance;
-      await network.relay(member.name, port);
-      if (isFast !== true) continue;
+      const ports = portsOf(member);
+      const open = async (): Promise<void> => {
+        for (const port of ports) await network.relay(member.name, port);
+      };
+      await open();
       // A relay that accepts connections for a dead member would hide its death.
-      member.on('exit', () => network.refuse(port));
-      member.startTasks.push(() => network.relay(member.name, port));
+      member.on('exit', () => ports.forEach((port) => network.refuse(port)));
+      member.startTasks.push(open);
     }
   }
 
-  protected placeOf(name: string, port: number) {
+  protected placeOf(name: string, port: number, role: MemberRole = 'server') {
     return {
       name,
+      role,
+      ...this.logins[role],
+      isPrivate: this.common.access !== undefined,
       address: { host: this.common.network?.hostOfMember(name) ?? HOST, port } satisfies HostAndPort,
-      announced: { host: HOST, port } satisfies HostAndPort,
+      announced: { host: this.host, port } satisfies HostAndPort,
       ...(this.tls === null ? {} : { listening: this.tls.directives(port), clients: this.forClients() }),
       directory: `${this.directory}/${name}`,
       ownSession: this.common.ownSessions ?? false,
@@ -227,8 +281,7 @@ export async function startTopology<Started extends Topology, Ports>(
       return topology;
     } catch (error) {
       await topology.close();
-      const isCollision = error instanceof LabError && error.code === 'NOT_STARTED' && isAddressInUse(error);
-      if (!choosesPorts || !isCollision || attempt === PORT_ATTEMPTS) throw error;
+      if (!choosesPorts || !isPortCollision(error) || attempt === PORT_ATTEMPTS) throw error;
     }
   }
 }
@@ -283,6 +336,11 @@ export function temporaryDirectory(platform: Pick<Platform, 'processes' | 'rando
   return `${(TMPDIR || TEMP || '/tmp').replace(/\/+$/, '')}/vedette-${platform.random.hex(12)}`;
 }
 
-function isAddressInUse(error: LabError): boolean {
-  return /address already in use|EADDRINUSE/i.test(error.message);
+/** Whether a start has failed because another program has one of the ports. */
+export function isPortCollision(error: unknown): boolean {
+  if (!(error instanceof LabError)) return false;
+  return (
+    error.code === 'PORT_IN_USE' ||
+    (error.code === 'NOT_STARTED' && /address already in use|EADDRINUSE/i.test(error.message))
+  );
 }

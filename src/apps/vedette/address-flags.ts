@@ -5,6 +5,7 @@
 import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
 import { parseAddress } from '../../client/address.js';
+import { pushAll } from '../../base/platform/arrays.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { readMembersFile } from '../../member/addresses/members-file.js';
 import {
@@ -14,14 +15,7 @@ import {
   type MemberName,
 } from '../../member/model/member-list.js';
 import { changeLog } from './change-log.js';
-import {
-  bracketed,
-  commonLogin,
-  givenAddress,
-  givenAddresses,
-  LOCAL_HOST,
-  type GivenAddress,
-} from './given-address.js';
+import { bracketed, commonLogin, givenAddresses, LOCAL_HOST, type GivenAddress } from './given-address.js';
 import { isNo, portNumber, SENTINEL_PORT } from './option-values.js';
 import { useDefaultAuthority } from './tls-flags.js';
 
@@ -62,7 +56,7 @@ export function addAddressOptions(
     )
     .on('option:h', (host: string | null) => host ?? command.help());
   for (const name of ADDRESS_OPTIONS)
-    command.on(`option:${name}`, (text: string) => given.push(givenAddress(text)));
+    command.on(`option:${name}`, (text: string) => pushAll(given, givenAddresses(text)));
   return command.hook('preAction', () => {
     const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
     const addresses = hasTarget

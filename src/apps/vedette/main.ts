@@ -4,6 +4,7 @@ import { createNodePlatform } from '../../base/platform/node/index.js';
 import { whyNoServers } from '../../base/platform/node/runtime.js';
 import { createNodeTerminal } from '../../base/platform/node/terminal.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
+import { withSourceAddress } from '../topologies/fault-network.js';
 import { runVedette } from './program.js';
 
 /** The commands that start servers, which some runtimes cannot run. */
@@ -12,7 +13,7 @@ const SERVER_COMMANDS = ['serve', 'up', 'compare'];
 /** Runs `vedette` with this process's arguments and ends the process. */
 export async function main(): Promise<void> {
   const args = programArguments();
-  const platform = createNodePlatform();
+  const platform = withSourceAddress(createNodePlatform());
   const runsServers = SERVER_COMMANDS.includes(args[0]);
   const losses = new Set<string>();
   const terminal = createNodeTerminal((error) => {

@@ -5,7 +5,7 @@ import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseMemorySize } from '../../base/config/memory-units.js';
 import { LAST_PORT } from '../topologies/ports/ports.js';
 import { STOCK_NAMES } from '../topologies/stock-programs.js';
-import { givenAddress } from './given-address.js';
+import { givenAddresses } from './given-address.js';
 
 export const SENTINEL_PORT = 26379;
 export const SERVER_PORT = 6379;
@@ -48,7 +48,16 @@ export function isNo(value: string): boolean {
 }
 
 export function portNumber(text: string): number {
-  const port = countFrom(1)(text);
+  return portFrom(1, text);
+}
+
+/** 0 asks for a free port. */
+export function portOrFree(text: string): number {
+  return portFrom(0, text);
+}
+
+function portFrom(least: number, text: string): number {
+  const port = countFrom(least)(text);
   if (port > LAST_PORT) throw new InvalidArgumentError(`There are ${LAST_PORT} ports.`);
   return port;
 }
@@ -62,14 +71,24 @@ export function engineName(text: string): EngineName {
   return name;
 }
 
-/** Parses an option that may be repeated. */
+/** Parses an option that may be repeated, and may have a list with commas. */
 export function addressesWithPort(
   defaultPort: number,
 ): (text: string, earlier?: readonly HostAndPort[]) => readonly HostAndPort[] {
   return (text, earlier = []) => {
-    const address = parseAddress(givenAddress(text).address, defaultPort);
-    if (address === null) throw new InvalidArgumentError('It must be host:port, or a URL.');
-    return [...earlier, address];
+    const addresses = givenAddresses(text).map(({ address }) => parseAddress(address, defaultPort));
+    if (addresses.length > 0 && addresses.every((address) => address !== null))
+      return [...earlier, ...addresses];
+    throw new InvalidArgumentError('It must be host:port, or a URL, or a list of them with commas.');
+  };
+}
+
+/** Parses an option that takes no list. */
+export function oneAddressWithPort(defaultPort: number): (text: string) => readonly HostAndPort[] {
+  return (text) => {
+    const addresses = addressesWithPort(defaultPort)(text);
+    if (addresses.length > 1) throw new InvalidArgumentError('It must be one address.');
+    return addresses;
   };
 }
 

@@ -72,7 +72,7 @@ export async function accessFrom(
 }
 
 /** The addresses are those of members, or of any instances of a Sentinel group or a cluster. The port decides which kind is tried first. */
-async function accessByAddress(
+export async function accessByAddress(
   platform: Platform,
   flags: TargetFlags,
   names: readonly MemberName[],

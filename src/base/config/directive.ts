@@ -32,6 +32,8 @@ export interface RewriteLine {
 export interface ValueType<Value> {
   /** True for any number of words, false for exactly one. In a file, a single word is split at its blanks. */
   readonly severalWords: boolean;
+  /** The value is one word of a fixed list. */
+  readonly isChoice?: boolean;
   parse(words: readonly string[], context: ParseContext<Value>): Parsed<Value>;
   /** The reply of CONFIG GET, which `parse` accepts. */
   format(value: Value): string;

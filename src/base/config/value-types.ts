@@ -199,6 +199,7 @@ export function choice<const Word extends string>(
     defaultValue,
     type: {
       severalWords: false,
+      isChoice: true,
       parse,
       format: (value) => value,
       equals: same,

@@ -8,6 +8,8 @@ export interface HttpRequest {
   /** The address at which the connection has arrived. */
   readonly localAddress: string;
   header(name: string): string | undefined;
+  /** Resolves to the body as text, or to null if it is longer. */
+  readBody(maxBytes: number): Promise<string | null>;
 }
 
 export interface HttpResponse {

@@ -341,7 +341,8 @@ export interface Disk {
   appendFileSync(path: string, bytes: Buffer): void;
   unlinkSync(path: string): void;
   renameSync(from: string, to: string): void;
-  makeDirectorySync(path: string): void;
+  /** @param mode the permissions of the directories that it creates, on a real disk */
+  makeDirectorySync(path: string, mode?: number): void;
   listDirectorySync(path: string): string[];
   /** Removes a directory with its contents. Does nothing if it does not exist. */
   removeTreeSync(path: string): void;

@@ -12,7 +12,6 @@ import type { KeptCluster } from '../kept-members.js';
 import { Member } from '../member.js';
 import type { Engine } from '../programs.js';
 import {
-  HOST,
   linesOf,
   repeatEngine,
   requireFreePorts,
@@ -143,9 +142,9 @@ export class ClusterTopology extends Topology {
     return owner?.node ?? null;
   }
 
-  /** The replicas of a master, as a running node sees them. */
+  /** The replicas of a master, as it sees them, or else as another running node does. */
   async replicasOf(master: Member): Promise<Member[]> {
-    const asked = this.nodes.find(({ state }) => state === 'running');
+    const asked = [master, ...this.nodes].find(({ state }) => state === 'running');
     const view = asked === undefined ? [] : await viewOf(asked);
     const id = view.find(({ address }) => address?.port === master.address.port)?.id;
     return view
@@ -158,8 +157,7 @@ export class ClusterTopology extends Topology {
   }
 
   protected override async openRelays(): Promise<void> {
-    await this.relay(this.nodes);
-    await this.relay(this.nodes, BUS_PORT_DISTANCE);
+    await this.relay(this.nodes, ({ address }) => withBuses([address.port]));
   }
 
   protected override async bringUp(leftMs: () => number): Promise<void> {
@@ -194,6 +192,7 @@ export class ClusterTopology extends Topology {
     const { password, serverDirectives, kept, nodeTimeoutMs, isDurable, isFast } = this.options;
     const fast = isFast === true && engine === 'vedette' ? FAST_SETTINGS : {};
     const place = this.placeOf(`node-${index + 1}`, port);
+    const network = this.networkDirectives(place.name, 'cluster-announce-ip', 'replica-announce-ip');
     const groupSize = smallestGroupOf(this.options);
     const configuration =
       kept === undefined
@@ -204,11 +203,7 @@ export class ClusterTopology extends Topology {
             directives: [
               'cluster-enabled yes',
               `cluster-node-timeout ${this.nodeTimeoutMs}`,
-              ...this.networkDirectives(
-                place.name,
-                `cluster-announce-ip ${HOST}`,
-                `replica-announce-ip ${HOST}`,
-              ),
+              ...linesWith(network),
               ...durableDirectives(isDurable, groupSize),
               ...linesWith(fast),
               ...linesOf(serverDirectives, index),
@@ -216,6 +211,8 @@ export class ClusterTopology extends Topology {
           })
         : resumedConfiguration(kept.nodes[index]!.lines, place.directory, {
             ...place.listening,
+            bind: place.address.host,
+            ...network,
             appendonly: 'yes',
             ...fast,
             ...(nodeTimeoutMs === undefined ? {} : { 'cluster-node-timeout': String(nodeTimeoutMs) }),
@@ -223,10 +220,8 @@ export class ClusterTopology extends Topology {
           });
     return new Member(this.platform, {
       ...place,
-      role: 'server',
       engine,
       configuration,
-      ...(password === undefined ? {} : { password }),
     });
   }
 }

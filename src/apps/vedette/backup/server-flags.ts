@@ -4,7 +4,7 @@ import type { Source } from '../../../operations/backup/taking/masters.js';
 import type { HostAndPort } from '../../../client/address.js';
 import type { Target } from '../../../operations/monitoring/reading/survey.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressesWithPort, SERVER_PORT } from '../option-values.js';
+import { oneAddressWithPort, SERVER_PORT } from '../option-values.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from '../target-flags.js';
 
 export interface ServerFlags extends TargetFlags {
@@ -13,7 +13,7 @@ export interface ServerFlags extends TargetFlags {
 
 export function addServerOptions(command: Command, platform: Platform): Command {
   const server = new Option('--server <host:port>', 'a single server')
-    .argParser((text) => addressesWithPort(SERVER_PORT)(text))
+    .argParser(oneAddressWithPort(SERVER_PORT))
     .conflicts(['sentinel', 'cluster', 'name']);
   return addTargetOptions(command.addOption(server), platform);
 }

@@ -1,7 +1,7 @@
 /** Computes the figures of a trial from its observations. Pure. */
 import { build } from 'hdr-histogram-js';
 import { maxOf, minOf } from '../../../base/platform/arrays.js';
-import type { Observation } from './observation.js';
+import type { Observation, ProgramObservation } from './observation.js';
 import type { Operation } from './operations.js';
 import { phasesOf, promotionsIn } from './phases.js';
 import { rounded } from './statistics.js';
@@ -26,7 +26,10 @@ export function analyse(seen: Observation): TrialResult {
   const promotedAtMs = phases.find(({ phase }) => phase === 'promoted')?.atMs ?? Infinity;
   const afterFault = seen.events.filter(({ atMs }) => atMs >= faultMs);
   return {
-    windowMs: unavailableMs(affected.filter(isMeasured), seen),
+    windowMs:
+      seen.program === undefined
+        ? unavailableMs(affected.filter(isMeasured), seen)
+        : programPauseMs(affected, seen, seen.program),
     otherKeysWindowMs: others.length === 0 ? null : unavailableMs(others.filter(isMeasured), seen),
     writes: {
       acknowledged: writes.filter(isAcknowledged).length,
@@ -63,6 +66,7 @@ export function analyse(seen: Observation): TrialResult {
             writesPerSecond: seen.writesPerSecond,
             latency: latencyOf(operations.filter(({ endMs }) => endMs < faultMs)),
           },
+    ...(seen.program === undefined ? {} : { program: seen.program.result }),
   };
 }
 
@@ -82,6 +86,29 @@ export function unavailableMs(
   if (lastMs === undefined || lastMs < repairMs) return null;
   // Failed writes at the end extend the time as well.
   times.push(Math.max(lastMs, maximumOf(writes.map(({ dueMs }) => dueMs))));
+  return longestGapMs(times, faultMs);
+}
+
+/**
+ * Like {@link unavailableMs} for the user's program. It may end before the fault does, and it sends nothing while it hangs, so the
+ * time until its end counts.
+ */
+function programPauseMs(
+  writes: readonly Operation[],
+  { faultMs, faulted }: Observation,
+  { endMs, recoveryMs }: ProgramObservation,
+): number | null {
+  const acknowledged = writes.filter(isAcknowledged);
+  const hasRecovered = acknowledged.some(
+    (write) => write.endMs >= (serverOf(write) === faulted.address ? recoveryMs : faultMs),
+  );
+  if (!hasRecovered) return null;
+  const times = [...acknowledged.map((write) => write.endMs), endMs].sort((a, b) => a - b);
+  return longestGapMs(times, faultMs);
+}
+
+/** The longest time between two neighbours that ends after the fault. */
+function longestGapMs(times: readonly number[], faultMs: number): number {
   let longestMs = 0;
   for (let i = 1; i < times.length; i++) {
     if (times[i]! >= faultMs) longestMs = Math.max(longestMs, times[i]! - times[i - 1]!);

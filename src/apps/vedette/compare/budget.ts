@@ -28,6 +28,7 @@ export function expectsNewMaster(fault: Fault, column: Reaction): boolean {
     case 'kill':
     case 'pause':
     case 'partition-master':
+    case 'split-brain':
     case 'sentinel-kill':
     case 'manual':
       return true;

@@ -128,7 +128,8 @@ function throughput(columns: readonly ColumnResults[]): ReportChart {
     id: 'throughput',
     title: 'Throughput around the fault',
     caption:
-      'Acknowledged operations per second, the median of all trials. Clients send at the same rate all the time.',
+      'Acknowledged operations per second, the median of all trials.' +
+      (columns[0]!.trials[0]!.program === undefined ? ' Clients send at the same rate all the time.' : ''),
     heightPx: 320,
     config: {
       type: 'line',

@@ -4,6 +4,7 @@
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../../client/address.js';
 import { ClientConnection } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
 import { ReplyError } from '../../../client/reply.js';
 import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
@@ -23,6 +24,7 @@ export class ClusterClient implements WorkloadClient {
   constructor(
     private readonly platform: Pick<Platform, 'network' | 'timers'>,
     private readonly nodes: readonly HostAndPort[],
+    private readonly credentials: Credentials = {},
   ) {}
 
   /** Resolves when the client has the slot table and connections to all masters. */
@@ -73,6 +75,7 @@ export class ClusterClient implements WorkloadClient {
     const connection = new ClientConnection(this.platform, {
       address: parseAddress(address)!,
       connectTimeoutMs: COMMAND_TIMEOUT_MS,
+      ...this.credentials,
     });
     this.connections.set(address, connection);
     return connection;

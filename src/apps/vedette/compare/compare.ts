@@ -11,25 +11,30 @@ import { expectedTrialsMs, formatEstimate } from './duration.js';
 import { capitalised, countOfTrials, identityOf, nameOfColumn, triedOf } from './figures.js';
 import { headlineOf } from './headline.js';
 import { Interrupted } from './interruption.js';
+import { violationsOf, type Limits } from './limits.js';
 import { Progress } from './progress.js';
 import { renderReport } from './report.js';
 import { parseResults, resultsFileOf } from './results-file.js';
 import type { ColumnResults, CompareResults } from './results.js';
 import { runComparison } from './run.js';
-import { columnsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
+import { columnsOf, timeoutMsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
 import { sum } from './statistics.js';
 import { STEP_CAPTION, STEP_HEADINGS, stepsOf, WHY_COLUMN } from './steps.js';
-import { FAULT_TEXTS, summarise, TLS_REMARK } from './summary.js';
+import { describeFault, describeLoad, summarise } from './summary.js';
 import { headingsOf, TABLE_CAPTION, tableOf } from './table.js';
 import { formatTable, wrapText } from './text-layout.js';
 
 const COLUMNS_IN_A_LINE = 4;
+/** Status 1 is that of a comparison that could not be made. */
+const LIMIT_EXCEEDED_STATUS = 2;
 
 export interface CompareOutputs {
   /** Path of the HTML report. */
   readonly reportFile: string | undefined;
   /** Path of the JSON results. */
   readonly resultsFile: string | undefined;
+  /** They decide the exit status. */
+  readonly limits: Limits;
 }
 
 /** @throws the error that ended a trial early, after a report of the complete trials */
@@ -84,25 +89,25 @@ function requireWritable({ disk }: Platform, { reportFile, resultsFile }: Compar
 
 /** Prints the fault, the expected duration, and the time without writes that the configuration implies. */
 function announce(screen: Screen, settings: CompareSettings, expectedMs: readonly number[]): void {
-  const { fault, downAfterMs, rate, clients, trials, hasTls } = settings;
+  const { fault, trials, hasTls, program } = settings;
+  const described = { ...settings, tls: hasTls, command: program?.command };
   const { bold } = screen.colors;
-  for (const line of wrapText(`Fault: ${FAULT_TEXTS[fault]}`)) screen.line(bold(line));
+  for (const line of wrapText(`Fault: ${describeFault(described)}`)) screen.line(bold(line));
   paragraph(
     screen,
     `${trials === 1 ? 'One trial' : `${trials} trials`} of each, about ` +
       `${formatEstimate(sum(expectedMs))} in total; Ctrl-C stops early and reports the completed trials. ` +
-      `${rate} operations per second from ${clients} clients; down-after-milliseconds and ` +
-      `cluster-node-timeout ${downAfterMs}.${hasTls ? TLS_REMARK : ''}`,
+      describeLoad(described),
   );
   for (const column of columnsOf(settings)) {
     const name = nameOf(column);
-    const skipped = whySkipped(fault, column);
+    const skipped = whySkipped(fault, column, program);
     screen.line();
     if (skipped !== null) {
       paragraph(screen, `${name}: skipped, ${skipped}`);
       continue;
     }
-    const budget = budgetOf(column, fault, downAfterMs);
+    const budget = budgetOf(column, fault, timeoutMsOf(settings, column.mode));
     if (budget.length === 0) {
       screen.line(`${name}: no failover is expected`);
       continue;
@@ -160,6 +165,7 @@ function conclude(
     screen.line();
   }
   for (const sentence of summarise(results)) paragraph(screen, sentence);
+  printFailedPrograms(screen, results);
   const { reportFile, resultsFile } = outputs;
   if (resultsFile !== undefined) {
     platform.disk.writeFileSync(
@@ -173,7 +179,19 @@ function conclude(
     screen.line(`Report: ${reportFile}`);
   }
   const isWhole = results.columns.every(({ skipped, trials }) => skipped !== null || trials.length > 0);
-  return isWhole ? 0 : 1;
+  const violations = violationsOf(results, outputs.limits);
+  for (const violation of violations) screen.error(wrapText(`Failed: ${violation}`).join('\n'));
+  if (!isWhole) return 1;
+  return violations.length === 0 ? 0 : LIMIT_EXCEEDED_STATUS;
+}
+
+/** Prints the output of the first trial of each column in which the program has failed. */
+function printFailedPrograms(screen: Screen, results: CompareResults): void {
+  for (const column of triedOf(results)) {
+    const output = column.trials.find(({ program }) => program?.output)?.program?.output;
+    if (output !== undefined)
+      screen.line(`\nThe last output of the program (${nameOfColumn(column)}):\n${output.trimEnd()}`);
+  }
 }
 
 /** Prints a paragraph, broken between words. */

@@ -19,20 +19,20 @@ export function safetyOf(results: CompareResults): string | null {
   if (!comparesDurability({ columns: triedOf(results) })) return null;
   const parts = (['durable', 'plain'] as const).flatMap((durability) => {
     const columns = triedOf(results).filter((column) => column.durability === durability);
-    return columns.length === 0 ? [] : [`${durability} mode ${damageOf(columns)}`];
+    return columns.length === 0
+      ? []
+      : [`${durability} mode ${damageOf(columns, results.settings.command === undefined)}`];
   });
   return `${capitalised(parts.join('; '))}.`;
 }
 
-function damageOf(columns: readonly ColumnResults[]): string {
+function damageOf(columns: readonly ColumnResults[], knowsReads: boolean): string {
   const sumOf = (valueOf: Parameters<typeof totalOf>[1]): number =>
     columns.reduce((sum, column) => sum + totalOf(column, valueOf), 0);
   const lost = sumOf(({ writes }) => writes.lost);
   const stale = sumOf(({ reads }) => reads.stale);
-  return (
-    `lost ${lost === 0 ? 'no acknowledged write' : counted(lost, 'acknowledged write')} ` +
-    `and had ${stale === 0 ? 'no stale read' : counted(stale, 'stale read')}`
-  );
+  const reads = knowsReads ? ` and had ${stale === 0 ? 'no stale read' : counted(stale, 'stale read')}` : '';
+  return `lost ${lost === 0 ? 'no acknowledged write' : counted(lost, 'acknowledged write')}${reads}`;
 }
 
 /** One sentence for each kind of topology, if both modes were tried. */

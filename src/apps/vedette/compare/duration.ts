@@ -2,7 +2,14 @@
 import { budgetOf, expectsNewMaster, isEarly, totalOf } from './budget.js';
 import { FLAPS, LASTING_TIMEOUTS } from './faults.js';
 import { FULL_SPEED_MS } from './full-speed.js';
-import { columnsOf, whySkipped, type Column, type CompareSettings, type Fault } from './settings.js';
+import {
+  columnsOf,
+  timeoutMsOf,
+  whySkipped,
+  type Column,
+  type CompareSettings,
+  type Fault,
+} from './settings.js';
 import { AFTER_FAILOVER_MS, AFTER_RECOVERY_MS, FAULT_TIME_RANGE_MS, WARM_UP_MS } from './trial.js';
 
 /** Time in which six processes start, form a topology, and end. */
@@ -13,12 +20,14 @@ const REJOIN_MS = { sentinel: { vedette: 12_000, stock: 20_000 }, cluster: { ved
 /** The duration of each trial, in the order in which they run. */
 export function expectedTrialsMs(settings: CompareSettings): number[] {
   const round = columnsOf(settings)
-    .filter((column) => whySkipped(settings.fault, column) === null)
+    .filter((column) => whySkipped(settings.fault, column, settings.program) === null)
     .map((column) => expectedTrialMs(column, settings));
   return Array.from({ length: settings.trials }, () => round).flat();
 }
 
-function expectedTrialMs(column: Column, { fault, downAfterMs }: CompareSettings): number {
+function expectedTrialMs(column: Column, settings: CompareSettings): number {
+  const { fault } = settings;
+  const downAfterMs = timeoutMsOf(settings, column.mode);
   const fullSpeedMs = column.durability === null ? 0 : FULL_SPEED_MS;
   const beforeMs = START_AND_END_MS + fullSpeedMs + WARM_UP_MS + FAULT_TIME_RANGE_MS / 2;
   if (!expectsNewMaster(fault, column)) return beforeMs + lastingMs(fault, downAfterMs) + AFTER_RECOVERY_MS;

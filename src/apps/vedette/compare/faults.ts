@@ -1,14 +1,16 @@
 /** The faults: how each one is applied to a topology, and how it ends. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import type { FaultNetwork, LinkRule, Party } from '../../topologies/fault-network.js';
+import { CLIENTS, type Party } from '../../../base/platform/embedded/index.js';
+import { running } from '../../topologies/control/roles.js';
+import type { TopologyControl } from '../../topologies/control/topology-control.js';
+import type { Member } from '../../topologies/member.js';
 import { expectsNewMaster, type Reaction } from './budget.js';
 import type { Interruption } from './interruption.js';
 import type { Fault } from './settings.js';
-import type { Subject } from './subject.js';
 
 /** The places of clients in the network: with the majority of the members, or on the side that a fault cuts off. */
-export const MAJORITY_SIDE = 'clients';
+export const MAJORITY_SIDE = CLIENTS;
 export const CUT_OFF_SIDE = 'clients-cut-off';
 
 /** How often a flapping master is cut off. */
@@ -25,16 +27,17 @@ export const LASTING_TIMEOUTS = 3;
 
 /** Whether the fault cuts or delays links between members. */
 export function needsNetwork(fault: Fault): boolean {
-  return (
-    fault === 'partition-master' || fault === 'partition-client' || fault === 'jitter' || fault === 'flap'
-  );
+  return ['partition-master', 'partition-client', 'split-brain', 'jitter', 'flap'].includes(fault);
 }
 
 export interface FaultContext {
   readonly platform: Platform;
-  readonly subject: Subject;
-  /** Present if {@link needsNetwork} is true for the fault. */
-  readonly network: FaultNetwork | undefined;
+  /** It has links if {@link needsNetwork} is true for the fault. */
+  readonly control: TopologyControl;
+  /** The master that the fault is applied to. */
+  readonly master: Member;
+  /** The clients that `partition-client` cuts off. */
+  readonly strandedClients: Party;
   readonly timeoutMs: number;
   readonly column: Reaction;
   readonly interruption: Interruption;
@@ -47,78 +50,71 @@ export interface FaultContext {
  * one is expected, otherwise after some timeouts.
  */
 export async function injectFault(fault: Fault, context: FaultContext): Promise<void> {
-  const { platform, subject, timeoutMs } = context;
-  const lastMs = LASTING_TIMEOUTS * timeoutMs;
+  const { platform, control, master, timeoutMs } = context;
+  const others = control.topology.members.filter((member) => member !== master);
+  const rest = [...others.map(({ name }) => name), MAJORITY_SIDE];
   switch (fault) {
     case 'kill':
-      void subject.master.kill();
+      await control.kill(master);
       break;
     case 'sentinel-kill':
-      void subject.sentinel?.kill();
-      void subject.master.kill();
+      await Promise.all(
+        [others.find(({ role }) => role === 'sentinel')!, master].map((each) => control.kill(each)),
+      );
       break;
     case 'pause':
-      subject.master.pause();
+      control.pause(master);
       break;
     case 'restart':
-      await subject.master.restart();
+      await control.restart(master);
       break;
     case 'replica-kill':
-      void subject.replicas[0]!.kill();
+      await control.kill(running(await control.roles.replicasOf(master))[0]!);
       break;
     case 'manual':
-      await subject.promote();
+      await control.requestSwitchover(master);
       break;
     case 'partition-master':
-      context.network?.apply(cutOff(subject.master.name, CUT_OFF_SIDE));
+      control.partition([master.name, CUT_OFF_SIDE], rest);
       break;
     case 'partition-client':
-      context.network?.apply(cutBetween(subject.master.name, CUT_OFF_SIDE));
+      control.partition([master.name], [context.strandedClients]);
+      break;
+    case 'split-brain':
+      control.partition([master.name]);
       break;
     case 'jitter':
-      context.network?.apply(jitter(context));
+      control.links.jitter(() => jitterMs(context));
       break;
     case 'flap':
-      return flap(context);
+      return flap(context, rest);
   }
   if (expectsNewMaster(fault, context.column)) await context.failedOver();
-  else await delay(platform.timers, lastMs);
+  else await delay(platform.timers, LASTING_TIMEOUTS * timeoutMs);
 }
 
 /** Ends the fault. Resolves when ended processes run again. Starts no process after an interruption. */
-export async function endFault({ subject, network, interruption }: FaultContext): Promise<void> {
-  network?.heal();
-  for (const member of subject.topology.members) {
+export async function endFault({ control, interruption }: FaultContext): Promise<void> {
+  if (control.hasLinks) control.heal();
+  for (const member of control.topology.members) {
     interruption.check();
-    if (member.state === 'paused') member.resume();
-    if (member.state === 'down') await member.restart();
+    await control.revive(member);
   }
 }
 
-async function flap({ platform, subject, network, timeoutMs }: FaultContext): Promise<void> {
+async function flap(
+  { platform, control, master, timeoutMs }: FaultContext,
+  rest: readonly Party[],
+): Promise<void> {
   for (let times = 0; times < FLAPS; times++) {
-    network?.apply(cutOff(subject.master.name));
+    control.partition([master.name], rest);
     await delay(platform.timers, FLAP_CUT_SHARE * timeoutMs);
-    network?.heal();
+    control.heal();
     await delay(platform.timers, FLAP_OPEN_SHARE * timeoutMs);
   }
 }
 
-/** Cuts all links between these parties and all others. */
-function cutOff(...inside: readonly Party[]): LinkRule {
-  return { isCut: (from, to) => inside.includes(from) !== inside.includes(to), delayMs: () => 0 };
-}
-
-function cutBetween(one: Party, other: Party): LinkRule {
-  const isCut = (from: Party, to: Party): boolean =>
-    (from === one && to === other) || (from === other && to === one);
-  return { isCut, delayMs: () => 0 };
-}
-
-function jitter({ platform, timeoutMs }: FaultContext): LinkRule {
-  const delayMs = (): number => {
-    const isRare = platform.random.fraction() < JITTER_RARE;
-    return platform.random.fraction() * (isRare ? JITTER_RARE_SHARE * timeoutMs : JITTER_USUAL_MS);
-  };
-  return { isCut: () => false, delayMs };
+function jitterMs({ platform: { random }, timeoutMs }: FaultContext): number {
+  const isRare = random.fraction() < JITTER_RARE;
+  return random.fraction() * (isRare ? JITTER_RARE_SHARE * timeoutMs : JITTER_USUAL_MS);
 }

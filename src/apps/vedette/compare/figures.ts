@@ -122,9 +122,12 @@ export function speedOf(column: ColumnResults): number | null {
 }
 
 /** All kinds of errors with their counts, the most frequent first. */
-export function errorsOf({ trials }: ColumnResults): (readonly [string, number])[] {
+export function errorsOf(
+  { trials }: ColumnResults,
+  errorsIn = (trial: TrialResult): TrialResult['errors'] => trial.errors,
+): (readonly [string, number])[] {
   const counts = new Map<string, number>();
-  for (const { errors } of trials) {
+  for (const errors of trials.map(errorsIn)) {
     for (const [name, count] of Object.entries(errors)) counts.set(name, (counts.get(name) ?? 0) + count);
   }
   return [...counts].sort(([, a], [, b]) => b - a);

@@ -1,6 +1,7 @@
 /** The raw observations of one trial. Times are monotonic milliseconds. */
 import type { Step } from '../../../operations/monitoring/history/failovers.js';
 import type { Operation } from './operations.js';
+import type { ProgramResult } from './results.js';
 import type { Mode } from './settings.js';
 
 export interface Observation {
@@ -28,6 +29,16 @@ export interface Observation {
   readonly rejoinedMs: number | null;
   /** Acknowledged writes per second at full speed before the fault; null: not measured. */
   readonly writesPerSecond: number | null;
+  /** Only if the user's program was the client. */
+  readonly program?: ProgramObservation;
+}
+
+export interface ProgramObservation {
+  readonly result: ProgramResult;
+  /** The time at which it exited, or was asked to. */
+  readonly endMs: number;
+  /** A write to the faulted master after this time shows that the program has got over the fault. */
+  readonly recoveryMs: number;
 }
 
 /** A step with the name of its observer. */

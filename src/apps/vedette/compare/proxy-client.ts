@@ -1,5 +1,6 @@
 /** A client that knows only the address of the proxy. It has one connection, and no time limit for a command. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { askOn } from './client-connection.js';
 import type { Answer, WorkloadClient } from './workload.js';
@@ -12,6 +13,7 @@ export class ProxyClient implements WorkloadClient {
     private readonly platform: ClientPlatform,
     private readonly proxy: TopologyProxy,
     private readonly firstMaster: string,
+    private readonly credentials: Credentials,
   ) {}
 
   command(args: readonly string[], callback: (answer: Answer) => void): void {
@@ -28,7 +30,10 @@ export class ProxyClient implements WorkloadClient {
   }
 
   private connect(): ClientConnection {
-    const connection = new ClientConnection(this.platform, { address: this.proxy.address });
+    const connection = new ClientConnection(this.platform, {
+      address: this.proxy.address,
+      ...this.credentials,
+    });
     return connection.once('close', () => (this.connection = null));
   }
 }

@@ -8,7 +8,7 @@ import { DRAW, STYLE } from './report-page.js';
 import { resultsFileOf } from './results-file.js';
 import type { CompareResults } from './results.js';
 import { STEP_CAPTION, STEP_HEADINGS, stepsOf, WHY_COLUMN } from './steps.js';
-import { FAULT_TEXTS, FAULT_TITLES, summarise, TLS_REMARK } from './summary.js';
+import { describeFault, describeLoad, FAULT_TITLES, summarise } from './summary.js';
 import { headingsOf, programOf, TABLE_CAPTION, tableOf } from './table.js';
 import type { TableRow } from './text-layout.js';
 
@@ -45,8 +45,7 @@ ${summarise(results)
 ${tableHtml(headingsOf(results), tableOf(results))}
 ${stepsHtml(results)}
 <h2>How it was measured</h2>
-${METHOD}
-${comparesDurability(results) ? DURABILITY_METHOD : ''}
+${methodOf(results)}
 <p class="quiet">${escape(describeVersions(results))}</p>
 <script type="application/json" id="results">${embedded(resultsFileOf(results))}</script>
 <script type="application/json" id="charts">${embedded(drawn)}</script>
@@ -71,13 +70,19 @@ const DURABILITY_METHOD = `<p>In durable mode a master replies once enough repli
 have the same number of servers. Before each trial the same clients write at full speed for a second: each sends the next
 write as soon as it has a reply, with ten in flight.</p>`;
 
+const PROGRAM_METHOD = `<p>Every trial starts new processes on one machine, and the program as their client. All connections pass
+through relays, which pair the program's commands with their replies. The fault hits the master that got most of its writes. The
+time without writes is the longest time between two acknowledged writes to keys of that master. The relay adds a marker
+behind each write; a write is lost if its marker is missing after the recovery.</p>`;
+
+function methodOf(results: CompareResults): string {
+  if (results.settings.command !== undefined) return PROGRAM_METHOD;
+  return comparesDurability(results) ? `${METHOD}\n${DURABILITY_METHOD}` : METHOD;
+}
+
 function describeRun(results: CompareResults): string {
   const { settings } = results;
-  return (
-    `The fault: ${FAULT_TEXTS[settings.fault]}. ${capitalised(countOfTrials(results))}, in turn; ` +
-    `${settings.rate} operations per second from ${settings.clients} clients; down-after-milliseconds ` +
-    `and cluster-node-timeout ${settings.downAfterMs}.${settings.tls ? TLS_REMARK : ''}`
-  );
+  return `The fault: ${describeFault(settings)}. ${capitalised(countOfTrials(results))}, in turn. ${describeLoad(settings)}`;
 }
 
 function describeVersions(results: CompareResults): string {

@@ -20,6 +20,10 @@ export interface CompareResults {
     readonly clients: number;
     /** Whether all connections used TLS. */
     readonly tls: boolean;
+    /** Only if it differs from `downAfterMs`. */
+    readonly nodeTimeoutMs?: number;
+    /** The command of `--exec`. With it `rate` and `clients` do not apply. */
+    readonly command?: string;
   };
   readonly environment: {
     readonly vedette: string;
@@ -95,6 +99,19 @@ export interface TrialResult {
   readonly throughput: Throughput;
   /** The cost of the mode without a fault; null if the comparison is not about that. */
   readonly beforeFault: SteadyState | null;
+  /** Only with `--exec`. Stale reads and `stallMs` are then not measured, and are 0. */
+  readonly program?: ProgramResult;
+}
+
+export interface ProgramResult {
+  /** Null if it ran until the trial stopped it. */
+  readonly exitStatus: number | null;
+  /** The number of error replies that it got from the servers, by their first word. Redirections are included. */
+  readonly errorReplies: Readonly<Record<string, number>>;
+  /** Writes of which it is not known whether they were lost. */
+  readonly uncheckedWrites: number;
+  /** The end of its output, if it has failed. */
+  readonly output?: string;
 }
 
 export interface SteadyState {

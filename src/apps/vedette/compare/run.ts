@@ -5,8 +5,9 @@ import { analyse } from './analysis.js';
 import { budgetOf } from './budget.js';
 import { identityOf } from './figures.js';
 import { Interruption } from './interruption.js';
+import { runProgramTrial } from './program/program-trial.js';
 import { SCHEMA, type ColumnResults, type CompareResults, type TrialResult } from './results.js';
-import { columnsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
+import { columnsOf, timeoutMsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
 import { runTrial } from './trial.js';
 
 export interface CompareEvents {
@@ -29,7 +30,7 @@ export async function runComparison(
   settings: CompareSettings,
   events: CompareEvents,
 ): Promise<ComparisonRun> {
-  const { fault, downAfterMs, rate, clients, hasTls } = settings;
+  const { fault, downAfterMs, nodeTimeoutMs, rate, clients, hasTls, program } = settings;
   const columns = columnsOf(settings);
   const startedAtMs = platform.clock.nowMs();
   const trials = columns.map((): TrialResult[] => []);
@@ -39,10 +40,12 @@ export async function runComparison(
   try {
     for (let number = 1; number <= settings.trials; number++) {
       for (const [index, column] of columns.entries()) {
-        if (whySkipped(fault, column) !== null) continue;
+        if (whySkipped(fault, column, program) !== null) continue;
         interruption.check();
         events.onTrial(column, number);
-        const trial = await runTrial(platform, column, settings, interruption);
+        const trial = await (program === undefined
+          ? runTrial(platform, column, settings, interruption)
+          : runProgramTrial(platform, column, { ...settings, program }, interruption));
         versions[index] = trial.version;
         trials[index]!.push(analyse(trial.observation));
         events.onTrialEnd();
@@ -57,7 +60,16 @@ export async function runComparison(
   const results: CompareResults = {
     schema: SCHEMA,
     startedAt: new Date(startedAtMs).toISOString(),
-    settings: { fault, trials: settings.trials, downAfterMs, rate, clients, tls: hasTls },
+    settings: {
+      fault,
+      trials: settings.trials,
+      downAfterMs,
+      rate,
+      clients,
+      tls: hasTls,
+      nodeTimeoutMs,
+      command: program?.command,
+    },
     environment: { vedette: VEDETTE_VERSION, operatingSystem: platform.processes.operatingSystem },
     columns: columns.map((column, index): ColumnResults => ({
       mode: column.mode,
@@ -66,8 +78,8 @@ export async function runComparison(
       electionDelay: column.electionDelay,
       ...(column.variant === undefined ? {} : { variant: column.variant }),
       version: versions[index]!,
-      skipped: whySkipped(fault, column),
-      budget: budgetOf(column, fault, downAfterMs),
+      skipped: whySkipped(fault, column, program),
+      budget: budgetOf(column, fault, timeoutMsOf(settings, column.mode)),
       trials: trials[index]!,
     })),
   };

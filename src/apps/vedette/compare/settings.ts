@@ -1,4 +1,5 @@
 /** The settings of a comparison: fault, load and topologies. */
+import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import type { Product } from '../../topologies/stock-programs.js';
 
@@ -11,6 +12,7 @@ export const FAULTS = [
   'restart',
   'partition-master',
   'partition-client',
+  'split-brain',
   'jitter',
   'flap',
   'replica-kill',
@@ -32,12 +34,25 @@ export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
  */
 export type Variant = 'early' | 'proxied';
 
+/** The values of `--topology`. The last two are the `proxied` columns. */
+export const TOPOLOGIES = ['sentinel', 'cluster', 'proxy', 'cluster-proxy'] as const;
+export type TopologyName = (typeof TOPOLOGIES)[number];
+
+/** The user's program, as the client of each trial. */
+export interface Program {
+  readonly command: string;
+  /** How long a fault lasts after the failover while the program has no successful write. */
+  readonly holdMs: number;
+}
+
 export interface CompareSettings {
   readonly fault: Fault;
   /** Number of trials for each column. */
   readonly trials: number;
   /** Value of down-after-milliseconds and of cluster-node-timeout. */
   readonly downAfterMs: number;
+  /** Only if the user's files give cluster-node-timeout another value. */
+  readonly nodeTimeoutMs?: number;
   /** Operations per second, of all clients together. */
   readonly rate: number;
   readonly clients: number;
@@ -50,6 +65,11 @@ export interface CompareSettings {
   readonly variants: readonly Variant[];
   /** All connections of all columns use TLS. */
   readonly hasTls: boolean;
+  /** Only these columns. Default: all. */
+  readonly topologies?: readonly TopologyName[];
+  readonly masterName?: string;
+  /** Default: the built-in clients. */
+  readonly program?: Program;
 }
 
 export interface NamedEngine {
@@ -59,6 +79,8 @@ export interface NamedEngine {
   readonly product?: Product;
   /** Stands for the name in reports where `stock` would not tell which program is meant. */
   readonly label?: string;
+  /** The user's configuration, without the lines that this engine does not know. */
+  readonly imported?: ImportedConfiguration;
 }
 
 /** One kind of topology of one engine and mode: a column of the table. */
@@ -91,6 +113,7 @@ export function columnsOf({
   electionDelays,
   comparesDurability,
   variants,
+  topologies = TOPOLOGIES,
 }: CompareSettings): Column[] {
   const durabilities = comparesDurability ? (['plain', 'durable'] as const) : [null];
   return engines.flatMap((engine) => {
@@ -101,8 +124,22 @@ export function columnsOf({
       ...(engine.name === 'vedette' && variants.includes('early') ? EARLY_KINDS : []),
       ...(variants.includes('proxied') ? proxiedKinds(engine) : []),
     ];
-    return kinds.flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
+    return kinds
+      .filter((kind) => topologies.includes(topologyOf(kind)))
+      .flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
   });
+}
+
+export function topologyOf({ mode, variant }: Pick<Column, 'mode' | 'variant'>): TopologyName {
+  if (variant !== 'proxied') return mode;
+  return mode === 'sentinel' ? 'proxy' : 'cluster-proxy';
+}
+
+type Timeouts = Pick<CompareSettings, 'downAfterMs' | 'nodeTimeoutMs'>;
+
+/** The time without a reply after which a master is suspected. */
+export function timeoutMsOf({ downAfterMs, nodeTimeoutMs = downAfterMs }: Timeouts, mode: Mode): number {
+  return mode === 'sentinel' ? downAfterMs : nodeTimeoutMs;
 }
 
 /** Whether half of the clients are on the side that is cut off. */
@@ -111,8 +148,12 @@ export function dividesClients(fault: Fault): boolean {
 }
 
 /** The reason why the fault does not apply to this kind of topology; null: it does. */
-export function whySkipped(fault: Fault, { mode, variant }: Pick<Column, 'mode' | 'variant'>): string | null {
-  if (variant === 'proxied' && dividesClients(fault))
+export function whySkipped(
+  fault: Fault,
+  { mode, variant }: Pick<Column, 'mode' | 'variant'>,
+  program?: Program,
+): string | null {
+  if (variant === 'proxied' && dividesClients(fault) && program === undefined)
     return 'the fault divides the clients, and they share one proxy';
   return fault === 'sentinel-kill' && mode === 'cluster'
     ? 'a cluster has no sentinels: its masters watch each other'

@@ -2,37 +2,45 @@
 import { formatAddress } from '../../../client/address.js';
 import type { ClientPlatform } from '../../../client/connection.js';
 import { MasterDiscovery } from '../../../client/master-discovery.js';
+import { discoveryLogins } from '../../../operations/monitoring/live/local-observer.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
+import { slotRanges } from '../../topologies/cluster/cluster-formation.js';
 import { startClusterTopology, type ClusterTopology } from '../../topologies/cluster/cluster-topology.js';
-import { coversSlot } from '../../topologies/cluster/cluster-view.js';
-import { LabError } from '../../topologies/errors.js';
+import { LinkFaults } from '../../topologies/control/link-faults.js';
+import { NodeRoles } from '../../topologies/control/node-roles.js';
+import type { Roles } from '../../topologies/control/roles.js';
+import { SentinelRoles } from '../../topologies/control/sentinel-roles.js';
+import { Timeline } from '../../topologies/control/timeline.js';
+import { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { FaultNetwork } from '../../topologies/fault-network.js';
+import {
+  importedSentinelSettings,
+  importedServerSettings,
+  sentinelCountFor,
+} from '../../topologies/imported/topology-settings.js';
 import type { Member } from '../../topologies/member.js';
 import { startSentinelTopology, type SentinelTopology } from '../../topologies/sentinel-topology.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { repeatEngine, type Topology } from '../../topologies/topology.js';
+import { clusterVariables, sentinelVariables, type Variables } from '../topology-variables.js';
 import { ClusterClient } from './cluster-client.js';
-import { keyOf } from './operations.js';
 import { ProxyClient } from './proxy-client.js';
 import { SentinelClient } from './sentinel-client.js';
-import type { Column, CompareSettings } from './settings.js';
+import { timeoutMsOf, type Column, type CompareSettings } from './settings.js';
 import type { WorkloadClient } from './workload.js';
 
 export interface Subject {
-  readonly topology: Topology;
-  /** The master that the fault is applied to. */
-  readonly master: Member;
-  readonly replicas: readonly Member[];
-  /** Null in a cluster. */
-  readonly sentinel: Member | null;
-  /** Whether the master has the key of this write at the start. */
-  isAffected(number: number): boolean;
+  readonly topology: Topology & { readonly proxy: TopologyProxy | null };
+  readonly control: TopologyControl;
+  /** The master of each shard at the start. */
+  readonly masters: readonly Member[];
+  /** The index of the shard that has a key. */
+  shardOf(key: string): number;
+  /** The addresses, for a command of `--exec`. */
+  variables(): Variables;
   /** Opens and connects this number of clients of one process. @param platform the network as the clients see it */
   openClients(platform: ClientPlatform, count: number): Promise<ClientGroup>;
-  /** Makes a replica take over, without a fault. */
-  promote(): Promise<void>;
   waitReady(limitMs: number): Promise<void>;
 }
 
@@ -49,56 +57,75 @@ const RETRY_DELAY_MS = 20;
 export async function startSubject(
   platform: Platform,
   { mode, engine, durability, electionDelay, variant }: Column,
-  { downAfterMs, hasTls }: Pick<CompareSettings, 'downAfterMs' | 'hasTls'>,
+  settings: Pick<CompareSettings, 'downAfterMs' | 'nodeTimeoutMs' | 'hasTls' | 'masterName'>,
   network: FaultNetwork | undefined,
 ): Promise<Subject> {
   const engines = repeatEngine(engine.engine, SERVERS);
+  const imported = engine.imported ?? null;
+  const timeoutMs = timeoutMsOf(settings, mode);
   // At Ctrl-C this process first reports the results and then ends the members itself.
   const common = {
     ownSessions: true,
     isDurable: durability === 'durable',
     isFast: variant !== undefined,
-    hasTls,
+    hasTls: settings.hasTls,
+    ...importedServerSettings(imported, electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
     ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
     ...(network === undefined ? {} : { network }),
   };
   if (mode === 'sentinel') {
-    const options = { ...common, servers: engines, sentinels: engines, downAfterMs };
-    return new SentinelSubject(await startSentinelTopology(platform, options));
+    const topology = await startSentinelTopology(platform, {
+      ...common,
+      servers: engines,
+      sentinels: repeatEngine(engine.engine, sentinelCountFor(imported)),
+      masterName: settings.masterName,
+      ...importedSentinelSettings(imported),
+      downAfterMs: timeoutMs,
+    });
+    return new SentinelSubject(topology, controlOf(platform, topology, new SentinelRoles(topology)));
   }
   // A durable master needs a replica also after a failover. Both modes are compared with the same number of servers.
   const replicas = durability === null ? engines : [...engines, ...engines];
-  const serverDirectives = electionDelay === 'fast' ? ['cluster-election-delay fast'] : [];
-  const options = { ...common, masters: engines, replicas, nodeTimeoutMs: downAfterMs, serverDirectives };
+  const options = { ...common, masters: engines, replicas, nodeTimeoutMs: timeoutMs };
   const topology = await startClusterTopology(platform, options);
-  return ClusterSubject.of(topology);
+  return new ClusterSubject(topology, controlOf(platform, topology, new NodeRoles(topology)));
+}
+
+function controlOf(platform: Platform, topology: Topology, roles: Roles): TopologyControl {
+  const { network } = topology;
+  return new TopologyControl(platform, {
+    topology,
+    roles,
+    timeline: new Timeline(() => platform.clock.nowMs()),
+    links: network === undefined ? 'This trial has no relays' : new LinkFaults(network),
+  });
 }
 
 class SentinelSubject implements Subject {
-  constructor(readonly topology: SentinelTopology) {}
+  constructor(
+    readonly topology: SentinelTopology,
+    readonly control: TopologyControl,
+  ) {}
 
-  get master(): Member {
-    return this.topology.servers[0]!;
+  get masters(): readonly Member[] {
+    return [this.topology.firstMaster];
   }
 
-  get replicas(): readonly Member[] {
-    return this.topology.servers.slice(1);
+  variables(): Variables {
+    return sentinelVariables(this.topology);
   }
 
-  get sentinel(): Member {
-    return this.topology.sentinels[0]!;
-  }
-
-  isAffected(): boolean {
-    return true;
+  shardOf(): number {
+    return 0;
   }
 
   async openClients(platform: ClientPlatform, count: number): Promise<ClientGroup> {
     const { proxy } = this.topology;
-    if (proxy !== null) return proxyClients(this.topology.forClients(platform), proxy, this.master, count);
+    if (proxy !== null) return proxyClients(this.topology.forClients(platform), proxy, this, count);
     const discovery = new MasterDiscovery(this.topology.forClients(platform), {
       sentinels: this.topology.sentinelAddresses,
       name: this.topology.masterName,
+      ...discoveryLogins(this.topology.logins),
       livenessPing: LIVENESS,
       retryDelayMs: RETRY_DELAY_MS,
     });
@@ -114,50 +141,45 @@ class SentinelSubject implements Subject {
     };
   }
 
-  async promote(): Promise<void> {
-    await this.sentinel.call('SENTINEL', 'FAILOVER', this.topology.masterName);
-  }
-
   waitReady(limitMs: number): Promise<void> {
     return this.topology.waitReady(limitMs);
   }
 }
 
 class ClusterSubject implements Subject {
-  readonly sentinel = null;
+  private readonly slotRanges: readonly (readonly [first: number, last: number])[];
 
-  private constructor(
+  constructor(
     readonly topology: ClusterTopology,
-    readonly master: Member,
-    readonly replicas: readonly Member[],
-    private readonly ownsSlot: (slot: number) => boolean,
-  ) {}
-
-  static async of(topology: ClusterTopology): Promise<ClusterSubject> {
-    const [master] = topology.nodes as [Member, ...Member[]];
-    const itself = (await viewOf(master)).find(({ flags }) => flags.has('myself'));
-    if (itself === undefined)
-      throw new LabError('NOT_READY', `${master.name} has no entry for itself in CLUSTER NODES`);
-    const replicas = await topology.replicasOf(master);
-    return new ClusterSubject(topology, master, replicas, (slot) => coversSlot(itself, slot));
+    readonly control: TopologyControl,
+  ) {
+    this.slotRanges = slotRanges(topology.firstMasters.length);
   }
 
-  isAffected(number: number): boolean {
-    return this.ownsSlot(keySlot(keyOf(number)));
+  get masters(): readonly Member[] {
+    return this.topology.firstMasters;
+  }
+
+  variables(): Variables {
+    return clusterVariables(this.topology);
+  }
+
+  shardOf(key: string): number {
+    const slot = keySlot(key);
+    return this.slotRanges.findIndex(([, last]) => slot <= last);
   }
 
   async openClients(platform: ClientPlatform, count: number): Promise<ClientGroup> {
     const nodes = this.topology.nodes.map(({ announced }) => announced);
     const machine = this.topology.forClients(platform);
     const { proxy } = this.topology;
-    if (proxy !== null) return proxyClients(machine, proxy, this.master, count);
-    const clients = Array.from({ length: count }, () => new ClusterClient(machine, nodes));
+    if (proxy !== null) return proxyClients(machine, proxy, this, count);
+    const clients = Array.from(
+      { length: count },
+      () => new ClusterClient(machine, nodes, this.topology.serverCredentials),
+    );
     await Promise.all(clients.map((client) => client.open()));
     return { clients, close: () => clients.forEach((client) => client.close()) };
-  }
-
-  async promote(): Promise<void> {
-    await this.replicas[0]!.call('CLUSTER', 'FAILOVER');
   }
 
   waitReady(limitMs: number): Promise<void> {
@@ -168,10 +190,14 @@ class ClusterSubject implements Subject {
 function proxyClients(
   machine: ClientPlatform,
   proxy: TopologyProxy,
-  master: Member,
+  subject: Subject,
   count: number,
 ): ClientGroup {
-  const clients = Array.from({ length: count }, () => new ProxyClient(machine, proxy, serverName(master)));
+  const { topology, masters } = subject;
+  const clients = Array.from(
+    { length: count },
+    () => new ProxyClient(machine, proxy, serverName(masters[0]!), topology.serverCredentials),
+  );
   return { clients, close: () => clients.forEach((client) => client.close()) };
 }
 

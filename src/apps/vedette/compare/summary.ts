@@ -5,6 +5,7 @@ import { costsOf } from './durability.js';
 import {
   capitalised,
   failuresIn,
+  firstOf,
   nameOfColumn,
   repeatsIn,
   spreadOf,
@@ -14,7 +15,7 @@ import {
 } from './figures.js';
 import { counted } from '../wrap.js';
 import type { ColumnResults, CompareResults } from './results.js';
-import type { Fault } from './settings.js';
+import { timeoutMsOf, type Fault } from './settings.js';
 import { formatMs } from './table.js';
 
 /** The fault in a few words. */
@@ -24,6 +25,7 @@ export const FAULT_TITLES: Readonly<Record<Fault, string>> = {
   restart: 'a master restarts empty',
   'partition-master': 'a master is cut off',
   'partition-client': 'clients are cut off from the master',
+  'split-brain': 'a master is cut off, but keeps its clients',
   jitter: 'packets are delayed at random',
   flap: 'a master is cut off repeatedly',
   'replica-kill': 'a replica is killed',
@@ -31,17 +33,16 @@ export const FAULT_TITLES: Readonly<Record<Fault, string>> = {
   manual: 'an operator requests a failover',
 };
 
-/** Follows the description of the load. */
-export const TLS_REMARK = ' All connections use TLS.';
-
 /** The fault in detail. */
-export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
+const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   kill: 'the master is killed (SIGKILL) and started again after the failover',
   pause: 'the master is frozen (SIGSTOP) and continues after the failover',
   restart: 'the master is killed and restarted immediately, with nothing on disk',
   'partition-master':
     'the master is cut off from all other members, together with half of the clients, until after the failover',
   'partition-client': 'half of the clients cannot reach the master; the members reach each other',
+  'split-brain':
+    'the master is cut off from all other members until after the failover; clients reach both sides',
   jitter: 'all packets are delayed at random, some by up to 0.8 of the timeout',
   flap: 'the master is cut off five times, for 0.6 of the timeout each',
   'replica-kill': 'a replica is killed',
@@ -49,16 +50,54 @@ export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   manual: 'an operator requests a failover (SENTINEL FAILOVER, CLUSTER FAILOVER)',
 };
 
+/** The user's program is one client, so no fault divides it. */
+const PROGRAM_FAULT_TEXTS: Readonly<Partial<Record<Fault, string>>> = {
+  'partition-master':
+    'the master is cut off from all other members and from the program, until after the failover',
+  'partition-client': 'the program cannot reach the master; the members reach each other',
+};
+
+export const NOT_OBSERVED =
+  "Only the program's connections to the servers are observed. Not observed: timeouts, retries and errors inside the " +
+  'program, connections that were refused, stale reads, and commands that ran twice. A failed operation is a read or a ' +
+  'write that got an error or no reply, even if the program repeated it.';
+
+type RunSettings = CompareResults['settings'];
+
+export function describeFault({ fault, command }: Pick<RunSettings, 'fault' | 'command'>): string {
+  return (command === undefined ? undefined : PROGRAM_FAULT_TEXTS[fault]) ?? FAULT_TEXTS[fault];
+}
+
+export function describeLoad({
+  rate,
+  clients,
+  command,
+  downAfterMs,
+  nodeTimeoutMs,
+  tls,
+}: Omit<RunSettings, 'fault' | 'trials'>): string {
+  const load =
+    command === undefined
+      ? `${rate} operations per second from ${clients} clients`
+      : 'Your program is the client';
+  const timeouts =
+    nodeTimeoutMs === undefined
+      ? `down-after-milliseconds and cluster-node-timeout ${downAfterMs}`
+      : `down-after-milliseconds ${downAfterMs}, cluster-node-timeout ${nodeTimeoutMs}`;
+  return `${load}; ${timeouts}.${tls ? ' All connections use TLS.' : ''}`;
+}
+
 export function summarise(results: CompareResults): string[] {
-  const { fault, downAfterMs } = results.settings;
+  const { fault, command } = results.settings;
   const tried = triedOf(results);
   const sentences = tried.flatMap((column) =>
-    expectsNewMaster(fault, column) ? failoverOf(column, fault, downAfterMs) : needlessFailoversOf(column),
+    expectsNewMaster(fault, column) ? failoverOf(column, results.settings) : needlessFailoversOf(column),
   );
   pushAll(sentences, [...fastElectionOf(tried), ...variantsOf(tried)]);
   for (const column of tried) pushAll(sentences, [...lossOf(column), ...errorsAndRepeatsOf(column)]);
   pushAll(sentences, costsOf(results));
-  if (expectsNewMaster(fault, { durability: null })) pushAll(sentences, otherKeysOf(tried));
+  if (command !== undefined) sentences.push(NOT_OBSERVED);
+  else if (expectsNewMaster(fault, { durability: null })) pushAll(sentences, otherKeysOf(tried));
   for (const column of results.columns) {
     if (column.skipped !== null)
       sentences.push(`${capitalised(nameOfColumn(column))} was skipped: ${column.skipped}.`);
@@ -67,7 +106,9 @@ export function summarise(results: CompareResults): string[] {
 }
 
 /** How long writes were unavailable, and whether the configuration implies that. */
-function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): string[] {
+function failoverOf(column: ColumnResults, settings: RunSettings): string[] {
+  const { fault } = settings;
+  const downAfterMs = timeoutMsOf(settings, column.mode);
   const name = capitalised(nameOfColumn(column));
   const failed = unrecoveredIn(column) + column.trials.filter(({ promotions }) => promotions === 0).length;
   const sentences =
@@ -81,6 +122,12 @@ function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): s
   sentences.push(
     `${name}: writes were unavailable for ${formatMs(window.median)} ms (worst ${formatMs(window.worst)})${beyond}.`,
   );
+  if (settings.command !== undefined) {
+    const promoted = spreadOf(column, (trial) => firstOf(trial, 'promoted'));
+    if (promoted !== null)
+      sentences.push(`The servers had a new master after ${formatMs(promoted.median)} ms.`);
+    return sentences;
+  }
   const { fromMs, toMs } = totalOfBudget(column.budget);
   const stall = spreadOf(column, ({ stallMs }) => stallMs);
   if (window.worst > toMs && toMs > 0) {
@@ -133,7 +180,13 @@ function lossOf(column: ColumnResults): string[] {
   const acknowledged = totalOf(column, ({ writes }) => writes.acknowledged);
   const onOldMaster = totalOf(column, ({ writes }) => writes.onOldMaster);
   const stale = totalOf(column, ({ reads }) => reads.stale);
-  const reads = column.durability === null ? '' : ', and no read missed one';
+  const unchecked = totalOf(column, ({ program }) => program?.uncheckedWrites ?? 0);
+  if (unchecked > 0)
+    return [
+      `${name} lost ${lost} of ${acknowledged} acknowledged writes; ${counted(unchecked, 'write')} could not be checked.`,
+    ];
+  const knowsReads = column.durability !== null && column.trials[0]?.program === undefined;
+  const reads = knowsReads ? ', and no read missed one' : '';
   if (lost === 0 && stale === 0) return [`${name} lost none of ${acknowledged} acknowledged writes${reads}.`];
   const old =
     onOldMaster === 0 ? '' : ` ${onOldMaster} had been accepted by the old master after the promotion.`;

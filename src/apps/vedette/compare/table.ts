@@ -64,6 +64,7 @@ export function programOf(
 /** Rows without any value are left out. */
 export function tableOf(results: CompareResults): TableRow[] {
   const columns = triedOf(results);
+  const hasProgram = results.settings.command !== undefined;
   const row = (label: string, cell: (column: ColumnResults) => string | null): TableRow | null => {
     const cells = columns.map(cell);
     return cells.every((each) => each === null) ? null : { label, cells: cells.map((each) => each ?? '–') };
@@ -82,10 +83,15 @@ export function tableOf(results: CompareResults): TableRow[] {
     total('acknowledged writes', ({ writes }) => writes.acknowledged),
     total('… lost', ({ writes }) => writes.lost),
     total('… by the old master', ({ writes }) => writes.onOldMaster),
-    total('stale reads', ({ reads }) => reads.stale),
+    row('… not checked', (column) =>
+      nullForZero(totalOf(column, ({ program }) => program?.uncheckedWrites ?? 0)),
+    ),
+    hasProgram ? null : total('stale reads', ({ reads }) => reads.stale),
     row('ran twice', (column) => repeatsIn(column)?.toString() ?? null),
     row('failed operations', (column) => String(failuresIn(column))),
-    row('kinds of errors', describeErrors),
+    ...(hasProgram
+      ? [row('error replies', describeErrorReplies), row('exit status', describeExits)]
+      : [row('kinds of errors', describeErrors)]),
   ];
   const cost = [
     row('writes/s, no fault', (column) => formatSpeed(speedOf(column))),
@@ -97,7 +103,7 @@ export function tableOf(results: CompareResults): TableRow[] {
     total('failover attempts', ({ attempts }) => attempts),
     spread('latency p50', (trial) => percentileOf(trial, 50)),
     spread('latency p99', (trial) => percentileOf(trial, 99)),
-    spread('client stall', ({ stallMs }) => stallMs),
+    hasProgram ? null : spread('client stall', ({ stallMs }) => stallMs),
   ];
   const rows = comparesDurability(results)
     ? [...outcomes, ...unavailable, ...cost, ...phases, ...others]
@@ -122,6 +128,16 @@ function describeErrors(column: ColumnResults): string | null {
         .map(([name]) => name)
         .slice(0, 3)
         .join('\n');
+}
+
+function describeErrorReplies(column: ColumnResults): string {
+  const errors = errorsOf(column, ({ program }) => program?.errorReplies ?? {});
+  return errors.map(([name, count]) => `${count}\u00a0${name}`).join('\n') || '0';
+}
+
+/** `stopped`: the program ran until the end of the trial. */
+function describeExits({ trials }: ColumnResults): string {
+  return [...new Set(trials.map(({ program }) => program?.exitStatus ?? 'stopped'))].join(', ');
 }
 
 function nullForZero(count: number): string | null {

@@ -8,7 +8,7 @@ import type { LiveStep } from '../../../operations/monitoring/live/signs.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { FaultNetwork } from '../../topologies/fault-network.js';
+import { connectingFrom, FaultNetwork } from '../../topologies/fault-network.js';
 import { waitUntil } from '../../topologies/wait.js';
 import { electionRetryMs } from './budget.js';
 import {
@@ -21,9 +21,9 @@ import {
 } from './faults.js';
 import { measureFullSpeed } from './full-speed.js';
 import type { Interruption } from './interruption.js';
-import type { Observation } from './observation.js';
+import type { Observation, TimedEvent } from './observation.js';
 import { keyOf, runsOf } from './operations.js';
-import { dividesClients, type Column, type CompareSettings } from './settings.js';
+import { dividesClients, timeoutMsOf, type Column, type CompareSettings, type Mode } from './settings.js';
 import { serverName, startSubject, type ClientGroup, type Subject } from './subject.js';
 import { Workload, type Answer, type WorkloadClient } from './workload.js';
 
@@ -41,7 +41,7 @@ const REPEATED_ELECTIONS = 3;
 const RECOVERY_LIMIT_MS = 30_000;
 /** The workload continues for this time after all clients can write again, to show effects of the recovery. */
 export const AFTER_RECOVERY_MS = 1500;
-const REJOIN_LIMIT_MS = 60_000;
+export const REJOIN_LIMIT_MS = 60_000;
 const ANSWER_LIMIT_MS = 5000;
 /** Number of parallel reads in the check for lost writes. */
 const VERIFY_BATCH = 200;
@@ -67,9 +67,7 @@ export async function runTrial(
   const groups: ClientGroup[] = [];
   try {
     interruption.check();
-    // Valkey's `redis_version` is always 7.2.4.
-    const field = column.engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
-    const version = (await subject.master.info(field, 'server')) ?? 'unknown';
+    const version = await versionOf(subject, column);
     const observation = await interruption.unless(
       observe(platform, column, settings, subject, observer, network, groups, interruption),
     );
@@ -84,14 +82,18 @@ export async function runTrial(
 async function observe(
   platform: Platform,
   column: Column,
-  { fault, downAfterMs, rate, clients: clientCount, variants }: CompareSettings,
+  settings: CompareSettings,
   subject: Subject,
   observer: LocalObserver,
   network: FaultNetwork | undefined,
   groups: ClientGroup[],
   interruption: Interruption,
 ): Promise<Observation> {
+  const { fault, rate, clients: clientCount, variants } = settings;
   const { mode, durability } = column;
+  const timeoutMs = timeoutMsOf(settings, mode);
+  const master = subject.masters[0]!;
+  const isAffected = (number: number): boolean => subject.shardOf(keyOf(number)) === 0;
   const nowMs = (): number => platform.clock.monotonicMs();
   const sides = dividesClients(fault) ? [MAJORITY_SIDE, CUT_OFF_SIDE] : [MAJORITY_SIDE];
   const counts = sides.map((_, index) => Math.ceil((clientCount - index) / sides.length));
@@ -112,7 +114,7 @@ async function observe(
   await delay(platform.timers, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
 
   const faultMs = nowMs();
-  const oldMaster = serverName(subject.master);
+  const oldMaster = serverName(master);
   /** Waits until this number of clients have written to keys of the faulted master, or for the time limit. */
   const waitForWriters = async (
     count: number,
@@ -123,7 +125,7 @@ async function observe(
     let seen = workload.operations.length;
     const missing = (): string | null => {
       for (const { kind, number, client, outcome } of workload.operations.slice(seen)) {
-        if (kind !== 'write' || outcome.kind !== 'acknowledged' || !subject.isAffected(number)) continue;
+        if (kind !== 'write' || outcome.kind !== 'acknowledged' || !isAffected(number)) continue;
         if (isCounted(outcome.server)) writers.add(client);
       }
       seen = workload.operations.length;
@@ -133,15 +135,15 @@ async function observe(
   };
   const context: FaultContext = {
     platform,
-    subject,
-    network,
-    timeoutMs: downAfterMs,
+    control: subject.control,
+    master,
+    strandedClients: CUT_OFF_SIDE,
+    timeoutMs,
     column,
     interruption,
     failedOver: async () => {
       // If no replica takes over, the trial continues, and the results show that.
-      const retriesMs = REPEATED_ELECTIONS * electionRetryMs(mode, downAfterMs);
-      await waitForWriters(1, downAfterMs + FAILOVER_LIMIT_MS + retriesMs, (server) => server !== oldMaster);
+      await waitForWriters(1, failoverLimitMs(mode, timeoutMs), (server) => server !== oldMaster);
       await delay(platform.timers, AFTER_FAILOVER_MS);
     },
   };
@@ -158,25 +160,45 @@ async function observe(
   const rejoinedMs = await rejoined;
   observer.stop();
 
-  const toMonotonicMs = nowMs() - platform.clock.nowMs();
   return {
     mode,
     operations: workload.operations,
     ...(await checkWrites(platform, workload, clients[0]!, countsRepeats)),
-    isAffected: (number) => subject.isAffected(number),
+    isAffected,
     isMeasured: (client) => measured.has(clients[client]!),
     stallMs: workload.stallMs,
-    events: steps.map((step) => ({
-      ...step,
-      atMs: step.timeMs + toMonotonicMs,
-      observer: observer.nameOf(step.observer),
-    })),
+    events: timedEvents(platform, observer, steps),
     faulted: { address: oldMaster },
     faultMs,
     repairMs,
     rejoinedMs,
     writesPerSecond,
   };
+}
+
+export async function versionOf({ masters }: Subject, { engine }: Column): Promise<string> {
+  // Valkey's `redis_version` is always 7.2.4.
+  const field = engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
+  return (await masters[0]!.info(field, 'server')) ?? 'unknown';
+}
+
+/** The time from a fault in which an expected failover must happen. */
+export function failoverLimitMs(mode: Mode, timeoutMs: number): number {
+  return timeoutMs + FAILOVER_LIMIT_MS + REPEATED_ELECTIONS * electionRetryMs(mode, timeoutMs);
+}
+
+/** The steps with monotonic times, and with the names of their observers. */
+export function timedEvents(
+  { clock }: Platform,
+  observer: LocalObserver,
+  steps: readonly LiveStep[],
+): TimedEvent[] {
+  const toMonotonicMs = clock.monotonicMs() - clock.nowMs();
+  return steps.map((step) => ({
+    ...step,
+    atMs: step.timeMs + toMonotonicMs,
+    observer: observer.nameOf(step.observer),
+  }));
 }
 
 /** The platform with the network as a process on that side sees it. */
@@ -187,16 +209,7 @@ function platformOf(
 ): ClientPlatform & Platform {
   if (network === undefined) return platform;
   const sourceAddress = network.hostOfClients(side);
-  const { network: machine } = platform;
-  return {
-    ...platform,
-    network: {
-      listen: (...args) => machine.listen(...args),
-      resolve: (...args) => machine.resolve(...args),
-      connect: (address, options, handler) =>
-        machine.connect(address, { ...options, sourceAddress }, handler),
-    },
-  };
+  return { ...platform, network: connectingFrom(platform.network, sourceAddress) };
 }
 
 /** The acknowledged writes that are missing, and those without a reply that a client has read before. Also those that ran twice. */

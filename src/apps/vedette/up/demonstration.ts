@@ -1,5 +1,6 @@
 /** The parts of a topology that `vedette up` shows. */
 import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import type { Roles } from '../../topologies/control/roles.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
@@ -8,6 +9,7 @@ import type { Topology } from '../../topologies/topology.js';
 
 export interface Demonstration {
   readonly topology: Topology;
+  readonly roles: Roles;
   readonly observer: LocalObserver;
   readonly proxy: TopologyProxy | null;
   /** The addresses to show in place of internal ones. */
@@ -22,15 +24,6 @@ export interface Demonstration {
   readyFields(): object;
   /** Prints the addresses, and how to connect. */
   introduce(screen: Screen): void;
-  /** The running master for the next fault, as a client finds it now; null: there is none. */
-  masterToFault(): Promise<Member | null>;
-  /** A master and its replicas, as far as running members know them. */
-  groupOf(master: Member): Promise<readonly Member[]>;
   /** An explanation to print after a member was started again; null: none is needed. */
   explainRestart(member: Member): Promise<string | null>;
-}
-
-/** The addresses of members, as text. */
-export function addressesOf(members: readonly Member[]): string[] {
-  return members.map(({ announced }) => `${announced.host}:${announced.port}`);
 }

@@ -7,6 +7,7 @@ import { withNames } from '../../../operations/monitoring/format.js';
 import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
 import { releasedSign } from '../../../operations/monitoring/live/released-names.js';
 import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
+import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
 
@@ -18,6 +19,7 @@ const DETAIL_INDENT = 4;
 
 export class EventPrinter {
   private faultMs: number | null = null;
+  private isResetting = (): boolean => false;
   /** The steps that were printed since the last fault. */
   private readonly shownSteps = new Set<string>();
 
@@ -31,6 +33,17 @@ export class EventPrinter {
     observer.on('step', (step) => this.show(step));
   }
 
+  /** Prints one line for each reset, in the place of its steps. */
+  follow(control: TopologyControl): void {
+    this.isResetting = () => control.runningReset !== null;
+    control.on('reset', () => {
+      this.faultMs = null;
+      this.shownSteps.clear();
+      if (this.screen.isJson) this.screen.json({ event: 'reset' });
+      else this.explain('The topology was reset.');
+    });
+  }
+
   /** Prints an explanation below the steps. */
   explain(text: string): void {
     if (!this.screen.isJson) this.screen.indented(text, TIME_WIDTH + 2);
@@ -39,7 +52,7 @@ export class EventPrinter {
   private show(step: LiveStep): void {
     const { observer } = this;
     const sighting = observer.sightingOf(step);
-    if (sighting === null) return;
+    if (sighting === null || this.isResetting()) return;
     if (step.event === 'fault' || step.event === 'repaired') {
       this.faultMs = step.timeMs;
       this.shownSteps.clear();

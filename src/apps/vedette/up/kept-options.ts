@@ -18,9 +18,10 @@ export function requireMatchingOptions(
   summary: string,
   kept: Readonly<Record<string, number>>,
 ): void {
-  const others = Object.entries(kept).filter(
-    ([option, count]) => isGiven(command, option) && command.getOptionValue(option) !== count,
-  );
+  const others = Object.entries(kept).filter(([option, count]) => {
+    const value: unknown = command.getOptionValue(option);
+    return isGiven(command, option) && value !== count && !(option === 'port' && value === 0);
+  });
   if (others.length === 0) return;
   const flags = others.map(([option, count]) => `${flagOf(command, option)} ${count}`).join(' and ');
   throw new LabError(

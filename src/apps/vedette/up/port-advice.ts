@@ -1,10 +1,12 @@
 /** Proposes other ports when those of a topology are in use, or in the system's range for outgoing connections. */
+import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
 import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
 import { isPortFree, LAST_PORT } from '../../topologies/ports/ports.js';
-import { HOST } from '../../topologies/topology.js';
+import { HOST, isPortCollision } from '../../topologies/topology.js';
 import { wrap } from '../wrap.js';
+import { isGiven } from './kept-options.js';
 
 /** Distance between the first ports that are tried. */
 const STEP = 100;
@@ -58,6 +60,34 @@ export async function outgoingPortsWarning(
       `so ${exposed.join(', ')} may be in use at the next start. Choose others, for example with ` +
       `${better.options}`,
   );
+}
+
+export function portChoiceOf(
+  { port, exec }: { readonly port: number; readonly exec?: string },
+  command: Command,
+) {
+  return { port, mayMove: exec !== undefined && !isGiven(command, 'port') };
+}
+
+/**
+ * Starts a topology at the port of the flags. If the default ports are in use, a command of `--exec` gets free ones, because it
+ * finds them in its variables.
+ * @param start gets 0 for free ports
+ */
+export async function startAtPort<Started>(
+  platform: Platform,
+  { port, mayMove }: { readonly port: number; readonly mayMove: boolean },
+  others: readonly PortChoice[],
+  start: (port: number) => Promise<Started>,
+): Promise<Started> {
+  if (port === 0) return start(0);
+  if (!mayMove) return withAdviceOnPorts(platform, others, () => start(port));
+  try {
+    return await start(port);
+  } catch (error) {
+    if (!isPortCollision(error)) throw error;
+    return start(0);
+  }
 }
 
 /** Starts a topology. If a port is in use, the error message names one of the other choices. */

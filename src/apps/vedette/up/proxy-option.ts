@@ -12,10 +12,11 @@ import type { UpFlags } from './up-command.js';
 export async function proxyFrom(
   platform: Platform,
   { proxy, proxyPort, demo }: UpFlags,
+  /** 0 for free ports. */
   firstServerPort: number,
 ): Promise<Pick<SentinelTopologySettings, 'proxyPort'>> {
   if (proxy !== true && demo !== true && proxyPort === undefined) return {};
-  const port = proxyPort ?? firstServerPort - 1;
+  const port = proxyPort ?? Math.max(0, firstServerPort - 1);
   if (await isPortFree(platform, HOST, port)) return { proxyPort: port };
   if (proxyPort === undefined) return { proxyPort: 0 };
   throw new RangeError(`Port ${port} is in use: choose another one with --proxy-port`);

@@ -34,7 +34,10 @@ export class RunningCounter {
     private readonly output: CounterOutput,
   ) {
     this.failovers = proxy.failovers;
-    this.connection = new ClientConnection(topology.forClients(), { address: proxy.address });
+    this.connection = new ClientConnection(topology.forClients(), {
+      address: proxy.address,
+      ...topology.serverCredentials,
+    });
     this.increment();
   }
 

@@ -6,12 +6,12 @@ import type { ServeError } from '../../../member/model/errors.js';
 import { parseMemberName, type MemberName } from '../../../member/model/member-list.js';
 import { LabError } from '../../topologies/errors.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
-import { HOST } from '../../topologies/topology.js';
+import { HOST, type Topology } from '../../topologies/topology.js';
 
 /** @throws ServeError, LabError */
 export async function startServedProxy(
   platform: Platform,
-  names: readonly MemberName[],
+  { names, password, host }: Pick<Topology, 'password' | 'host'> & { readonly names: readonly MemberName[] },
   port: number,
 ): Promise<TopologyProxy> {
   const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
@@ -22,7 +22,7 @@ export async function startServedProxy(
     {
       list: { names, witnesses: [], isCluster: false },
       bindHost: HOST,
-      passwords: () => [],
+      passwords: () => (password === undefined ? [] : [password]),
       listenTls: null,
       proxy: { shutdownTimeoutMs: 0 },
     },
@@ -41,7 +41,7 @@ export async function startServedProxy(
       : failure;
   }
   return {
-    address: { host: HOST, port },
+    address: { host, port },
     get failovers() {
       return front.proxy.counters.failovers;
     },

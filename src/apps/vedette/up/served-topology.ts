@@ -1,5 +1,5 @@
 /** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
-import { formatAddress } from '../../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { shardedLayoutOf } from '../../../member/model/layout.js';
 import {
@@ -8,27 +8,32 @@ import {
   requiredPorts,
   type MemberName,
 } from '../../../member/model/member-list.js';
+import { linesWith } from '../../topologies/configuration.js';
 import { LabError } from '../../topologies/errors.js';
-import { Member } from '../../topologies/member.js';
+import { SOURCE_ADDRESS_VARIABLE } from '../../topologies/fault-network.js';
+import { CONFIGURATION_FILE, Member } from '../../topologies/member.js';
 import { executablePath } from '../../topologies/programs.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
 import { MemberAccess } from '../serve/member-access.js';
-import { COUNTER_KEY } from './running-counter.js';
+import { withoutInherited } from '../topology-variables.js';
 import { ShardServers } from './shard-servers.js';
 import { startServedProxy } from './served-proxy.js';
 
-const MEMBER_COUNT = 3;
+export const MEMBER_COUNT = 3;
 const SHOWN_LOG_LINES = 5;
-/** The members have no password, whatever the user's variables say. */
-export const NO_LOGIN = { password: '' };
 
-export interface ServedSettings extends Pick<TopologySettings, 'directory' | 'startTimeoutMs'> {
+export interface ServedSettings extends Pick<
+  TopologySettings,
+  'directory' | 'startTimeoutMs' | 'network' | 'access'
+> {
   /** The first member's port for clients. The proxy has the one below. */
   readonly port: number;
   readonly downAfterMs?: number;
   readonly shardCount?: number;
+  /** The lines of each member's `--config`. */
+  readonly directives?: readonly string[];
 }
 
 /** All ports of the members and the proxy. @throws ServeError */
@@ -36,9 +41,9 @@ export function servedPorts(port: number, shardCount?: number): number[] {
   return [port - 1, ...namesFrom(port).flatMap((name) => requiredPorts(name, shardCount))];
 }
 
-export function namesFrom(port: number): MemberName[] {
+export function namesFrom(port: number, host = HOST): MemberName[] {
   return Array.from({ length: MEMBER_COUNT }, (_, index) =>
-    parseMemberName(formatAddress({ host: HOST, port: port + index })),
+    parseMemberName(formatAddress({ host, port: port + index })),
   );
 }
 
@@ -47,6 +52,8 @@ export class ServedTopology extends Topology {
   readonly names: readonly MemberName[];
   /** Each has the address of its server, under which failovers and the page name it. */
   readonly members: readonly Member[];
+  /** No link fault affects it. */
+  readonly access: MemberAccess;
   proxy: TopologyProxy | null = null;
   /** Null without shards. */
   shardServers: ShardServers | null = null;
@@ -56,42 +63,61 @@ export class ServedTopology extends Topology {
     private readonly settings: ServedSettings,
   ) {
     super(platform, { ownSessions: true, ...settings });
-    this.names = namesFrom(settings.port);
-    // The user's variables may name the backups or the source of a real group.
-    const inherited = Object.keys(platform.processes.environment).filter((name) =>
-      name.startsWith('VEDETTE_'),
-    );
-    const environment = Object.fromEntries(inherited.map((name) => [name, '']));
+    const { network, shardCount, downAfterMs, directives = [] } = settings;
+    this.names = namesFrom(settings.port, this.host);
+    const direct =
+      network === undefined ? platform : { ...platform, network: network.bypassing(platform.network) };
+    this.access = new MemberAccess(direct, this.loginFlags);
     const flags = [
       '--members',
       this.names.join(),
       '--dir',
       'data',
-      ...(settings.shardCount === undefined ? [] : ['--shards', `${settings.shardCount}`]),
-      ...(settings.downAfterMs === undefined ? [] : ['--down-after', `${settings.downAfterMs}`]),
+      ...(shardCount === undefined ? [] : ['--shards', `${shardCount}`]),
+      ...(downAfterMs === undefined ? [] : ['--down-after', `${downAfterMs}`]),
     ];
-    this.members = this.names.map(
-      (name, index) =>
-        new Member(platform, {
-          role: 'server',
-          engine: 'vedette',
-          configuration: [],
-          command: [executablePath('vedette'), 'serve', '--self', name, ...flags],
-          isSupervisor: true,
-          environment,
-          ...this.placeOf(`member-${index + 1}`, addressOf(name, 'server').port),
-        }),
-    );
+    this.members = this.names.map((name, index) => {
+      const place = this.placeOf(`member-${index + 1}`, addressOf(name, 'server').port);
+      const source = network?.sourceOfMember(place.name) ?? null;
+      const configuration = [...directives, ...linesWith({ 'bind-source-addr': source })];
+      const ownFlags = [
+        ...(network === undefined ? [] : ['--bind', place.address.host]),
+        ...(configuration.length === 0 ? [] : ['--config', CONFIGURATION_FILE]),
+      ];
+      return new Member(platform, {
+        engine: 'vedette',
+        configuration,
+        command: [executablePath('vedette'), 'serve', '--self', name, ...flags, ...ownFlags],
+        isSupervisor: true,
+        environment: {
+          // The user's variables may name the backups or the source of a real group.
+          ...withoutInherited(platform.processes.environment),
+          VEDETTE_PASSWORD: this.password ?? '',
+          [SOURCE_ADDRESS_VARIABLE]: source ?? '',
+        },
+        ...place,
+      });
+    });
   }
 
-  /** The running member whose server is the master, with shards that of the counter; null during a failover. */
-  async master(): Promise<Member | null> {
-    if (this.shardServers !== null) return this.shardServers.masterOf(COUNTER_KEY);
-    const access = new MemberAccess(this.platform, NO_LOGIN);
-    const list = { names: this.names, witnesses: [], isCluster: false };
-    for (const [index, member] of this.members.entries())
-      if (member.state === 'running' && (await access.leads(this.names[index], list))) return member;
-    return null;
+  /** The members' password, whatever the user's variables say. */
+  get loginFlags(): { readonly password: string } {
+    return { password: this.password ?? '' };
+  }
+
+  nameOf(member: Member): MemberName {
+    return this.names[this.members.indexOf(member)];
+  }
+
+  override clientAddressOf(member: Member): HostAndPort {
+    return addressOf(this.nameOf(member), 'clients');
+  }
+
+  /** A proxy refuses to follow another group at the same addresses, so it starts anew too. */
+  override async startAnew(): Promise<void> {
+    await this.proxy?.close();
+    this.proxy = null;
+    await super.startAnew();
   }
 
   override async close(): Promise<void> {
@@ -101,9 +127,8 @@ export class ServedTopology extends Topology {
   }
 
   protected async bringUp(leftMs: () => number): Promise<void> {
-    const { platform, names } = this;
+    const { platform, names, access } = this;
     await Promise.all(this.members.map((member) => member.start(leftMs())));
-    const access = new MemberAccess(platform, NO_LOGIN);
     for (const [index, member] of this.members.entries())
       await waitUntil(platform, leftMs(), async () => {
         if (member.state === 'down') {
@@ -115,11 +140,12 @@ export class ServedTopology extends Topology {
       });
     // A directory from an earlier run keeps its own number of shards.
     const layout = shardedLayoutOf((await access.ask(names[0])).group);
-    this.shardServers ??= layout && new ShardServers(platform, this, layout);
-    this.proxy ??= await startServedProxy(platform, names, this.settings.port - 1);
+    this.shardServers ??= layout && new ShardServers(access.machine, this, layout);
+    this.proxy ??= await startServedProxy(platform, this, this.settings.port - 1);
   }
 
-  protected openRelays(): Promise<void> {
-    return this.relay(this.members);
+  protected async openRelays(): Promise<void> {
+    await this.relay(this.members, (member) => requiredPorts(this.nameOf(member), this.settings.shardCount));
+    await this.network?.expose({ host: HOST, port: this.settings.port - 1 });
   }
 }

@@ -1,18 +1,23 @@
 /** The servers of `vedette up serve --shards`, for the observer. Each has the name and the state of the member that runs it. */
-import { keySlot } from '../../../base/resp/key-slot.js';
 import { formatAddress } from '../../../client/address.js';
 import { parseClusterNodes, rangesOf } from '../../../client/cluster-nodes.js';
 import type { ClientPlatform } from '../../../client/connection.js';
 import { KeptConnection } from '../../../client/kept-connection.js';
-import type { Reply } from '../../../client/reply.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import type { ShardedLayout } from '../../../member/model/layout.js';
 import { addressOf, serverName, type MemberName } from '../../../member/model/member-list.js';
 import type { LocalMember } from '../../../operations/monitoring/live/local-observer.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
-import type { Member } from '../../topologies/member.js';
+import { coversSlot } from '../../topologies/cluster/cluster-view.js';
+import { running } from '../../topologies/control/roles.js';
+import type { Member, MemberState } from '../../topologies/member.js';
+import type { Topology } from '../../topologies/topology.js';
 
-interface ShardServer extends LocalMember {
+export interface ShardServer extends LocalMember {
+  readonly state: MemberState;
+  /** The number of its shard. */
+  readonly shard: number;
   readonly member: Member;
   readonly connection: KeptConnection;
 }
@@ -22,7 +27,11 @@ export class ShardServers {
 
   constructor(
     platform: ClientPlatform,
-    { names, members }: { readonly names: readonly MemberName[]; readonly members: readonly Member[] },
+    {
+      names,
+      members,
+      serverCredentials,
+    }: Pick<Topology, 'members' | 'serverCredentials'> & { readonly names: readonly MemberName[] },
     layout: ShardedLayout,
   ) {
     this.all = layout.shards.flatMap(({ number }) =>
@@ -31,16 +40,17 @@ export class ShardServers {
         const connection = new KeptConnection(
           platform,
           address,
-          { clientName: OBSERVER_NAME },
+          { clientName: OBSERVER_NAME, ...serverCredentials },
           DEFAULT_TIMEOUT_MS,
         );
         return {
+          shard: number,
           member,
           connection,
           name: member.name,
           role: member.role,
           engine: member.engine,
-          address,
+          address: { host: member.address.host, port: address.port },
           announced: address,
           get state() {
             return member.state;
@@ -51,7 +61,10 @@ export class ShardServers {
                 .open()
                 .ask(
                   args,
-                  (error, reply) => (error === null ? resolve(reply) : reject(error)),
+                  (error, reply) =>
+                    error === null && !(reply instanceof ReplyError)
+                      ? resolve(reply)
+                      : reject(error ?? reply),
                   DEFAULT_TIMEOUT_MS,
                 ),
             ),
@@ -61,24 +74,30 @@ export class ShardServers {
   }
 
   get addresses(): string[] {
-    return this.all.map(({ address }) => formatAddress(address));
+    return this.all.map(({ announced }) => formatAddress(announced));
   }
 
-  /** The running member whose server owns this key; null during a failover. */
-  async masterOf(key: string): Promise<Member | null> {
-    const slot = keySlot(key);
-    const running = this.all.filter(({ state }) => state === 'running');
-    const outcomes = await Promise.allSettled(running.map((server) => server.call('CLUSTER', 'NODES')));
-    const index = outcomes.findIndex(
-      (outcome) =>
-        outcome.status === 'fulfilled' &&
-        parseClusterNodes(String(outcome.value)).some(
-          (node) =>
-            node.flags.has('myself') &&
-            rangesOf(node).some(({ first, last }) => first <= slot && slot <= last),
-        ),
+  /** The running server that claims this slot with the greatest epoch; null during a failover. */
+  async ownerOf(slot: number): Promise<ShardServer | null> {
+    const claims = await Promise.all(
+      running(this.all).map(async (server) => {
+        // The server of a member that has just started may not listen yet.
+        const [reply] = await Promise.allSettled([server.call('CLUSTER', 'NODES')]);
+        const view = reply.status === 'fulfilled' ? parseClusterNodes(String(reply.value)) : [];
+        const itself = view.find(({ flags }) => flags.has('myself'));
+        return itself !== undefined && coversSlot(itself, slot)
+          ? [{ server, epoch: itself.configEpoch }]
+          : [];
+      }),
     );
-    return index === -1 ? null : running[index].member;
+    return claims.flat().sort((a, b) => b.epoch - a.epoch)[0]?.server ?? null;
+  }
+
+  /** One slot of each shard that a running server knows. */
+  async firstSlots(): Promise<number[]> {
+    const [server] = running(this.all);
+    const view = server === undefined ? [] : parseClusterNodes(String(await server.call('CLUSTER', 'NODES')));
+    return view.flatMap((node) => rangesOf(node).at(0)?.first ?? []);
   }
 
   close(): void {

@@ -1,8 +1,10 @@
 /** The load that the page of `vedette up` can switch on: a few writes a second, with their pauses and errors. It uses the proxy if there is one. */
 import { MasterDiscovery } from '../../../client/master-discovery.js';
+import { discoveryLogins } from '../../../operations/monitoring/live/local-observer.js';
 import type { LabState } from '../../../operations/monitoring/web/messages.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { Topology } from '../../topologies/topology.js';
 import { ClusterClient } from '../compare/cluster-client.js';
 import { ProxyClient } from '../compare/proxy-client.js';
 import { SentinelClient } from '../compare/sentinel-client.js';
@@ -29,16 +31,17 @@ export class SmallLoad {
 
   constructor(
     { machine, target: { seeds, name } }: Access,
+    { logins, serverCredentials }: Topology,
     private readonly proxy: TopologyProxy | null,
   ) {
     this.machine = machine;
     const livenessPing = { intervalMs: 100, deadlineMs: 500 };
     const isDiscovering = name !== null && proxy === null;
     this.discovery = isDiscovering
-      ? new MasterDiscovery(machine, { sentinels: seeds, name, livenessPing })
+      ? new MasterDiscovery(machine, { sentinels: seeds, name, livenessPing, ...discoveryLogins(logins) })
       : null;
-    if (proxy !== null) this.client = new ProxyClient(machine, proxy, '');
-    else if (this.discovery === null) this.client = new ClusterClient(machine, seeds);
+    if (proxy !== null) this.client = new ProxyClient(machine, proxy, '', serverCredentials);
+    else if (this.discovery === null) this.client = new ClusterClient(machine, seeds, serverCredentials);
     else this.client = new SentinelClient(machine, this.discovery);
   }
 

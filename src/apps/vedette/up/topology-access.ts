@@ -1,4 +1,5 @@
 /** A topology of `vedette up` as a target for the code of `vedette status`. */
+import { credentialsFromText } from '../../../client/credentials.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { SentinelTopology } from '../../topologies/sentinel-topology.js';
@@ -10,10 +11,15 @@ export function accessTo(platform: Platform, topology: Topology): Access {
   const seeds = topology.members
     .filter(({ role }) => name === null || role === 'sentinel')
     .map(({ announced }) => announced);
-  const open = { serverCredentials: {}, sentinelCredentials: {}, timeoutMs: DEFAULT_TIMEOUT_MS };
+  const { server, sentinel } = topology.logins;
+  const logins = {
+    serverCredentials: credentialsFromText(server.username, server.password),
+    sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
+    timeoutMs: DEFAULT_TIMEOUT_MS,
+  };
   return {
     machine: { ...platform, network: topology.forClients().network },
-    target: { mode: name === null ? 'cluster' : 'sentinel', seeds, name, ...open },
+    target: { mode: name === null ? 'cluster' : 'sentinel', seeds, name, ...logins },
     cli: ['vedette-cli'],
   };
 }

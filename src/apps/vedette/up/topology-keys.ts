@@ -2,6 +2,8 @@
 import type { Terminal } from '../../../base/platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { effectOf, type MasterFault } from './durable-notes.js';
+import { running } from '../../topologies/control/roles.js';
+import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Member } from '../../topologies/member.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
 import { groupColumn, printSummary } from '../status/status-screen.js';
@@ -22,10 +24,12 @@ export class TopologyKeys {
     terminal: Terminal,
     private readonly screen: Screen,
     private readonly demonstration: Demonstration,
+    private readonly control: TopologyControl,
     private readonly printer: EventPrinter,
   ) {
     this.stopListening = terminal.onKey((key) => {
       this.busy = this.busy
+        .then(() => control.runningReset)
         .then(() => this.pressed(key))
         .catch((error: Error) => screen.line(screen.colors.red(error.message)));
     });
@@ -57,13 +61,9 @@ export class TopologyKeys {
   }
 
   private async killMaster(): Promise<void> {
-    const master = await this.demonstration.masterToFault();
-    if (master === null) {
-      this.screen.line('There is no master to kill now.');
-      return;
-    }
-    const group = await this.demonstration.groupOf(master);
-    await master.kill();
+    const group = await this.groupToFault();
+    if (group === null) return this.screen.line('There is no master to kill now.');
+    await this.control.kill(group[0]);
     this.explain('killed', group);
   }
 
@@ -71,19 +71,23 @@ export class TopologyKeys {
     const paused = this.members.filter((member) => member.state === 'paused');
     if (paused.length > 0) {
       for (const member of paused) {
-        member.resume();
+        this.control.resume(member);
         this.explain('resumed', [member]);
       }
       return;
     }
-    const master = await this.demonstration.masterToFault();
-    if (master === null) {
-      this.screen.line('There is no master to pause now.');
-      return;
-    }
-    const group = await this.demonstration.groupOf(master);
-    master.pause();
+    const group = await this.groupToFault();
+    if (group === null) return this.screen.line('There is no master to pause now.');
+    this.control.pause(group[0]);
     this.explain('paused', group);
+  }
+
+  /** The first running master and its replicas; null if no master is running. */
+  private async groupToFault(): Promise<readonly Member[] | null> {
+    const { roles } = this.control;
+    await roles.noteMasters();
+    const [master] = running(await roles.masters());
+    return master === undefined ? null : [master, ...(await roles.replicasOf(master))];
   }
 
   /** Says what clients of a durable group meet. Those of a proxy only wait. */
@@ -94,10 +98,10 @@ export class TopologyKeys {
   }
 
   private async restartDown(): Promise<void> {
-    const down = this.members.filter((member) => member.state === 'down');
-    if (down.length === 0) this.screen.line('Nothing is down.');
-    for (const member of down) {
-      await member.restart();
+    const stopped = this.members.filter((member) => member.state !== 'running');
+    if (stopped.length === 0) this.screen.line('Nothing is down.');
+    for (const member of stopped) {
+      await this.control.revive(member);
       const explanation = await this.demonstration.explainRestart(member);
       if (explanation !== null) this.printer.explain(explanation);
     }

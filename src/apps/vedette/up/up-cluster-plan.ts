@@ -1,18 +1,17 @@
 /** Plans the topology of `vedette up cluster`: a new cluster, or the one in its directory. */
-import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import { withBuses } from '../../topologies/cluster/cluster-topology.js';
 import { failoverSettingsFrom } from './failover-options.js';
-import { networkFor } from './page-network.js';
+import { importedServerSettings } from '../../topologies/imported/topology-settings.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
-import type { KeptDirectory } from './kept-directory.js';
+import { keepImport, keptAccess } from './kept-import.js';
 import { readKeptCluster } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
-import { outgoingPortsWarning, portsNear, withAdviceOnPorts } from './port-advice.js';
+import { outgoingPortsWarning, portChoiceOf, portsNear, startAtPort } from './port-advice.js';
 import { proxyFrom } from './proxy-option.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
-import type { Plan, UpFlags } from './up-command.js';
+import type { Plan, PlanContext, UpFlags } from './up-command.js';
 import { counted } from '../wrap.js';
 
 export const DEFAULT_NODE_PORT = 7000;
@@ -22,17 +21,12 @@ export interface UpClusterFlags extends UpFlags {
   readonly nodeTimeout: number;
 }
 
-export function planCluster(
-  platform: Platform,
-  flags: UpClusterFlags,
-  command: Command,
-  directory: KeptDirectory | null,
-): Plan {
+export function planCluster(platform: Platform, flags: UpClusterFlags, context: PlanContext): Plan {
+  const { command, directory, imported, relays } = context;
   // After a failover a durable master needs another replica.
   const replicas = flags.durable === true && !isGiven(command, 'replicas') ? 2 : flags.replicas;
-  if (directory === null) return planNew(platform, { ...flags, replicas }, null);
-  const kept = readKeptCluster(platform.disk, directory.path);
-  if (kept === null) return planNew(platform, { ...flags, replicas }, directory);
+  const kept = directory && readKeptCluster(platform.disk, directory.path);
+  if (directory === null || kept === null) return planNew(platform, { ...flags, replicas }, context);
 
   const { nodes, masterCount, shards } = kept;
   const replicaCount = nodes.length - masterCount;
@@ -42,6 +36,7 @@ export function planCluster(
     replicas: replicaCount / masterCount,
     port: nodes[0]!.port,
   });
+  const access = keptAccess(platform.disk, directory.path, 'cluster', imported);
   const failover = failoverSettingsFrom(flags, 1 + Math.floor(replicaCount / masterCount));
   return {
     summary,
@@ -55,6 +50,8 @@ export function planCluster(
         ownSessions: true,
         holdsPorts: true,
         kept,
+        ...access,
+        ...relays.newNetwork(),
         masters: repeatEngine(flags.engine, masterCount),
         replicas: repeatEngine(flags.engine, replicaCount),
         ...failover,
@@ -66,32 +63,35 @@ export function planCluster(
   };
 }
 
-function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirectory | null): Plan {
-  const { engine, masters, port } = flags;
+function planNew(platform: Platform, flags: UpClusterFlags, context: PlanContext): Plan {
+  const { command, directory, imported, relays } = context;
+  const { engine, masters } = flags;
   const replicas = masters * flags.replicas;
   const failover = failoverSettingsFrom(flags, 1 + flags.replicas);
   const portsFrom = (firstPort: number): number[] =>
     withBuses(Array.from({ length: masters + replicas }, (_, index) => firstPort + index));
-  const others = portsNear(port, DEFAULT_NODE_PORT).map((other) => ({
+  const others = portsNear(flags.port, DEFAULT_NODE_PORT).map((other) => ({
     options: `--port ${other}`,
     ports: portsFrom(other),
   }));
   return {
     summary: summaryOf(masters, replicas),
     start: (warn) =>
-      withAdviceOnPorts(platform, others, async () => {
-        const warning = await outgoingPortsWarning(platform, portsFrom(port), others);
+      startAtPort(platform, portChoiceOf(flags, command), others, async (port) => {
+        const warning = port === 0 ? null : await outgoingPortsWarning(platform, portsFrom(port), others);
         if (warning !== null) warn(warning);
         directory?.begin();
+        if (directory !== null) keepImport(platform.disk, directory.path, 'cluster', imported);
         return demonstrateCluster(platform, {
-          ...(directory === null ? {} : { directory: directory.path, serverDirectives: KEEPING_DATA }),
+          directory: directory?.path,
           ownSessions: true,
-          holdsPorts: true,
-          firstPort: port,
-          ...networkFor(platform, flags),
+          ...(port === 0 ? {} : { firstPort: port, holdsPorts: true }),
+          ...relays.newNetwork(),
+          ...importedServerSettings(imported, directory === null ? [] : KEEPING_DATA),
           masters: repeatEngine(engine, masters),
           replicas: repeatEngine(engine, replicas),
-          nodeTimeoutMs: flags.nodeTimeout,
+          nodeTimeoutMs:
+            (isGiven(command, 'nodeTimeout') ? null : imported?.nodeTimeoutMs) ?? flags.nodeTimeout,
           hasTls: flags.tls ?? false,
           ...failover,
           ...(await proxyFrom(platform, flags, port)),

@@ -2,13 +2,14 @@
 import { formatAddress } from '../../../client/address.js';
 import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
 import {
   startClusterTopology,
   type ClusterTopology,
   type ClusterTopologySettings,
 } from '../../topologies/cluster/cluster-topology.js';
-import { addressesOf, type Demonstration } from './demonstration.js';
+import { NodeRoles } from '../../topologies/control/node-roles.js';
+import { addressesOf, clusterVariables } from '../topology-variables.js';
+import type { Demonstration } from './demonstration.js';
 import type { Member } from '../../topologies/member.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Screen } from '../screen.js';
@@ -25,12 +26,14 @@ export async function demonstrateCluster(
 }
 
 class ClusterDemonstration implements Demonstration {
+  readonly roles: NodeRoles;
   readonly observer: LocalObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: ClusterTopology,
   ) {
+    this.roles = new NodeRoles(topology);
     this.observer = new LocalObserver(platform, topology);
   }
 
@@ -47,14 +50,7 @@ class ClusterDemonstration implements Demonstration {
   }
 
   environment(): Record<string, string> {
-    const { address } = this.topology.nodes[0]!;
-    return {
-      VEDETTE_NODES: addressesOf(this.topology.nodes).join(','),
-      VEDETTE_HOST: address.host,
-      VEDETTE_PORT: String(address.port),
-      ...(this.proxy === null ? {} : { VEDETTE_PROXY: formatAddress(this.proxy.address) }),
-      VEDETTE_DIRECTORY: this.topology.directory,
-    };
+    return clusterVariables(this.topology);
   }
 
   readyFields(): object {
@@ -79,26 +75,8 @@ class ClusterDemonstration implements Demonstration {
     if (flags === '') screen.indented(`new Redis.Cluster([{ host: '${host}', port: ${port} }])`);
   }
 
-  /** The first running master that has slots. */
-  async masterToFault(): Promise<Member | null> {
-    for (const node of this.topology.nodes) {
-      if (node.state !== 'running') continue;
-      const itself = await this.itselfOf(node);
-      if (itself !== undefined && itself.masterId === null && itself.slots.length > 0) return node;
-    }
-    return null;
-  }
-
-  async groupOf(master: Member): Promise<readonly Member[]> {
-    return [master, ...(await this.topology.replicasOf(master))];
-  }
-
   /** Not needed, because the other nodes turn a replaced master into a replica at once. */
   explainRestart(): Promise<null> {
     return Promise.resolve(null);
-  }
-
-  private async itselfOf(node: Member) {
-    return (await viewOf(node)).find(({ flags }) => flags.has('myself'));
   }
 }

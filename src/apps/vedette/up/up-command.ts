@@ -4,7 +4,21 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
-import { countFrom, engineName, millisecondsFrom, portNumber, type EngineName } from '../option-values.js';
+import {
+  countFrom,
+  engineName,
+  millisecondsFrom,
+  portNumber,
+  portOrFree,
+  type EngineName,
+} from '../option-values.js';
+import { addConfigOption, addSentinelConfigOptions, printNotes } from '../configuration-flags.js';
+import { fittedTo } from '../../topologies/imported/engine-lines.js';
+import {
+  importConfiguration,
+  type ConfigurationFiles,
+  type ImportedConfiguration,
+} from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
@@ -12,10 +26,13 @@ import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
 import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
+import { portChoiceOf } from './port-advice.js';
+import { relaysFor, type RelayFlags, type Relays } from './relay-options.js';
+import type { ControlOptions } from './up-control.js';
 import { up } from './up.js';
 
 /** Options of `up sentinel` and `up cluster`. */
-export interface UpFlags {
+export interface UpFlags extends RelayFlags, ConfigurationFiles {
   readonly replicas: number;
   readonly port: number;
   readonly dir?: string;
@@ -31,6 +48,7 @@ export interface UpFlags {
   readonly tls?: true;
   readonly watch?: true;
   readonly watchPort?: number;
+  readonly controlPort?: number;
 }
 
 /** The options as they were typed, with the name of an engine instead of its programs. */
@@ -39,13 +57,22 @@ type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
   readonly stockBin?: string;
 };
 
-interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 'verbose' | 'watchPort'> {
+interface UpServeFlags
+  extends RelayFlags, Pick<UpFlags, 'port' | 'json' | 'verbose' | 'watchPort' | 'controlPort' | 'config'> {
   readonly downAfter?: number;
   readonly shards?: number;
 }
 
 const DIR_HELP = 'keep configuration, logs and data in this directory, and reuse them on the next run';
 const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
+
+/** All that a plan needs besides the flags. */
+export interface PlanContext {
+  readonly command: Command;
+  readonly directory: KeptDirectory | null;
+  readonly imported: ImportedConfiguration | null;
+  readonly relays: Relays;
+}
 
 /** The topology to start: its description, and the function that starts it. */
 export interface Plan {
@@ -63,12 +90,17 @@ export function addUpCommands(
 ): void {
   addUpServe(upCommand, platform, terminal, onStatus);
   commonOptions(
-    upCommand
-      .command('sentinel')
-      .description('a master, replicas and sentinels that fail over')
+    addSentinelConfigOptions(
+      upCommand.command('sentinel').description('a master, replicas and sentinels that fail over'),
+    )
       .option('--replicas <count>', 'the number of replicas', countFrom(0), 2)
       .option('--sentinels <count>', 'sentinels', countFrom(1), 3)
-      .option('--port <port>', "the master's port; the replicas follow", portNumber, DEFAULT_MASTER_PORT)
+      .option(
+        '--port <port>',
+        "the master's port; the replicas follow; 0 for free ports",
+        portOrFree,
+        DEFAULT_MASTER_PORT,
+      )
       .option(
         '--sentinel-port <port>',
         "the first sentinel's port; the others follow (default: 20000 above --port)",
@@ -81,13 +113,12 @@ export function addUpCommands(
         1000,
       )
       .option('--proxy', 'also start a proxy: one address that always reaches the master')
-      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber)
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portOrFree)
       .option('--demo', '--proxy with a running counter, plus --fast and --durable where supported'),
   ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
-    const makePlan = (directory: KeptDirectory | null): Plan =>
-      planSentinel(platform, flags, command, directory);
-    onStatus(await run(platform, terminal, flags, ['server', 'sentinel'], makePlan));
+    const makePlan = (context: PlanContext): Plan => planSentinel(platform, flags, context);
+    onStatus(await run(platform, terminal, flags, command, ['server', 'sentinel'], makePlan));
   });
   commonOptions(
     upCommand
@@ -97,8 +128,8 @@ export function addUpCommands(
       .option('--replicas <count>', 'replicas of each master; two with --durable', countFrom(0), 1)
       .option(
         '--port <port>',
-        "the first node's port; the others follow, cluster buses are 10000 above",
-        portNumber,
+        "the first node's port; the others follow, cluster buses are 10000 above; 0 for free ports",
+        portOrFree,
         DEFAULT_NODE_PORT,
       )
       .option(
@@ -108,12 +139,11 @@ export function addUpCommands(
         1000,
       )
       .option('--proxy', 'also start a proxy: one address for the whole cluster')
-      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber),
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portOrFree),
   ).action(async (typed: Typed<UpClusterFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
-    const makePlan = (directory: KeptDirectory | null): Plan =>
-      planCluster(platform, flags, command, directory);
-    onStatus(await run(platform, terminal, flags, ['node'], makePlan));
+    const makePlan = (context: PlanContext): Plan => planCluster(platform, flags, context);
+    onStatus(await run(platform, terminal, flags, command, ['node'], makePlan));
   });
 }
 
@@ -123,14 +153,14 @@ function addUpServe(
   terminal: Terminal,
   onStatus: (status: number) => void,
 ): void {
-  outputOptions(
+  sharedOptions(
     upCommand
       .command('serve')
       .description('three members of `vedette serve`, with a running counter and the dashboard')
       .option(
         '--port <port>',
-        "the first member's port; the others follow, and a proxy is one below",
-        portNumber,
+        "the first member's port; the others follow, and a proxy is one below; 0 for free ports",
+        portOrFree,
         DEFAULT_MASTER_PORT,
       )
       .option(
@@ -141,25 +171,39 @@ function addUpServe(
       .option('--shards <count>', 'divide the data among this many shards', countFrom(1))
       .option('--dir <directory>', DIR_HELP)
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
-  ).action(async (flags: UpServeFlags) => {
-    const { demonstrateServe } = await import('./up-serve.js');
+  ).action(async (flags: UpServeFlags, command: Command) => {
+    const { demonstrateServe, servedConfiguration } = await import('./up-serve.js');
+    const screen = new Screen(terminal, platform, flags.json ?? false);
+    const { notes, ...configured } = servedConfiguration(importConfiguration(platform, flags));
+    printNotes(screen, notes);
+    const relays = await relaysFor(platform, flags);
     const settings = {
-      port: flags.port,
       downAfterMs: flags.downAfter,
       directory: flags.dir,
       shardCount: flags.shards,
+      ...configured,
     };
     onStatus(
-      await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
+      await up(platform, terminal, screen, {
         summary: `three members of vedette serve${flags.shards === undefined ? '' : ` --shards ${flags.shards}`}`,
-        start: () => demonstrateServe(platform, settings),
+        start: () => demonstrateServe(platform, settings, portChoiceOf(flags, command), relays),
         command: flags.exec,
         page: { port: flags.watchPort },
+        control: controlOptionsOf(flags, relays),
         isVerbose: flags.verbose ?? false,
         hasCounter: true,
       }),
     );
   });
+}
+
+function controlOptionsOf({ controlPort = 0, dir }: UpFlags | UpServeFlags, relays: Relays): ControlOptions {
+  return {
+    host: relays.controlHost,
+    port: controlPort,
+    isExposed: relays.isExposed,
+    keepsData: dir !== undefined,
+  };
 }
 
 function engineOf(platform: Platform, { engine, stockBin }: Typed<UpFlags>): Engine {
@@ -192,11 +236,19 @@ function commonOptions(command: Command): Command {
         .argParser(portNumber)
         .implies({ watch: true }),
     );
-  return outputOptions(command);
+  return sharedOptions(command);
 }
 
-function outputOptions(command: Command): Command {
-  return command
+/** The options of all three commands. */
+function sharedOptions(command: Command): Command {
+  return addConfigOption(command)
+    .option('--link-faults', 'relay all connections, so that `vedette control` can cut and delay them')
+    .option('--control-port <port>', 'the port for `vedette control` (default: a free one)', portOrFree)
+    .option('--bind <address>', 'also listen on this address, or on all with 0.0.0.0')
+    .option(
+      '--announce-host <host>',
+      'the host at which clients find the members, for example in a container',
+    )
     .option('--exec <command>', 'run a shell command against the topology, and exit with its status')
     .option('--json', 'one JSON object per event')
     .option('--verbose', 'print every event, not only the main steps');
@@ -206,13 +258,18 @@ async function run(
   platform: Platform,
   terminal: Terminal,
   flags: UpFlags,
+  command: Command,
   roles: readonly string[],
-  makePlan: (directory: KeptDirectory | null) => Plan,
+  makePlan: (context: PlanContext) => Plan,
 ): Promise<number> {
+  const screen = new Screen(terminal, platform, flags.json ?? false);
+  const read = importConfiguration(platform, flags);
+  const imported = read && (await fittedTo(platform, flags.engine, read));
+  printNotes(screen, imported?.notes ?? []);
+  const relays = await relaysFor(platform, flags);
   const directory = flags.dir === undefined ? null : await KeptDirectory.open(platform, flags.dir, roles);
   try {
-    const { summary, start } = makePlan(directory);
-    const screen = new Screen(terminal, platform, flags.json ?? false);
+    const { summary, start } = makePlan({ command, directory, imported, relays });
     return await up(platform, terminal, screen, {
       summary,
       start: async () => {
@@ -222,6 +279,7 @@ async function run(
       },
       command: flags.exec,
       page: flags.watch ? { port: flags.watchPort } : null,
+      control: controlOptionsOf(flags, relays),
       isVerbose: flags.verbose ?? false,
       hasCounter: flags.demo ?? false,
     });

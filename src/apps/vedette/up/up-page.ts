@@ -5,6 +5,7 @@ import { Monitor } from '../../../operations/monitoring/live/monitor.js';
 import type { Fault, LabState } from '../../../operations/monitoring/web/messages.js';
 import { routesOf, type Lab } from '../../../operations/monitoring/web/routes.js';
 import type { Platform } from '../../../base/platform/platform.js';
+import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import { LabError } from '../../topologies/errors.js';
 import type { Member } from '../../topologies/member.js';
 import { DEFAULT_PAGE_PORT, listenAs } from '../site-flags.js';
@@ -16,11 +17,12 @@ import { SmallLoad } from './small-load.js';
 export async function openPage(
   platform: Platform,
   demonstration: Demonstration,
+  control: TopologyControl,
   port: number | undefined,
 ): Promise<{ url: string; close(): void }> {
   const access = await demonstration.access();
   const monitor = new Monitor(access.machine, access.target, access.cli, demonstration.observer);
-  const buttons = new Buttons(access, demonstration, monitor);
+  const buttons = new Buttons(access, demonstration, control, monitor);
   // This page has no password, so it shows keys only if the servers are as open.
   const isOpen =
     access.target.serverCredentials.password === undefined && demonstration.topology.tls === null;
@@ -40,17 +42,19 @@ export async function openPage(
 }
 
 class Buttons extends EventEmitter<{ change: [] }> implements Lab {
-  private readonly cutOff = new Set<string>();
   private load: SmallLoad | null = null;
 
   constructor(
     private readonly access: Access,
     private readonly shown: Demonstration,
+    private readonly control: TopologyControl,
     private readonly monitor: Monitor,
   ) {
     super();
-    // The keys of the terminal change the members too.
-    monitor.on('status', () => this.emit('change'));
+    // The keys of the terminal and `vedette control` change the members too.
+    const onChange = (): void => void this.emit('change');
+    monitor.on('status', onChange);
+    control.on('fault', onChange).on('reset', onChange);
   }
 
   get state(): LabState {
@@ -97,7 +101,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
     if (this.load !== null) return;
     if (this.monitor.status.health === 'down')
       throw new LabError('NOT_READY', 'The load cannot start until all masters are up.');
-    const load = (this.load = new SmallLoad(this.access, this.shown.proxy));
+    const load = (this.load = new SmallLoad(this.access, this.shown.topology, this.shown.proxy));
     try {
       await load.start(() => this.emit('change'));
     } catch (error) {
@@ -108,39 +112,29 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
   }
 
   private faultsOf({ state, name }: Member): Fault[] {
-    const link: Fault[] =
-      this.shown.topology.network === undefined ? [] : [this.cutOff.has(name) ? 'heal' : 'cut'];
+    const { control } = this;
+    if (control.runningReset !== null) return [];
+    const link: Fault[] = control.hasLinks ? [control.links.hasFault(name) ? 'heal' : 'cut'] : [];
     if (state === 'down') return ['restart'];
     return ['kill', state === 'paused' ? 'resume' : 'freeze', ...link, 'restart'];
   }
 
   private async apply(fault: Fault, member: Member): Promise<void> {
+    const { control } = this;
     switch (fault) {
       case 'kill':
-        return member.kill();
+        return control.kill(member);
       case 'restart':
-        return member.restart();
+        return control.restart(member);
       case 'freeze':
-        return member.pause();
+        return control.pause(member);
       case 'resume':
-        return member.resume();
+        return control.resume(member);
+      // Clients still reach a member that is cut off, as those on its side of a partition do.
       case 'cut':
+        return control.partition([member.name]);
       case 'heal':
-        return this.setCut(member, fault === 'cut');
+        return control.heal(member.name);
     }
-  }
-
-  /** Clients still reach a member that is cut off, as those on its side of a partition do. */
-  private setCut(member: Member, isCut: boolean): void {
-    if (isCut) this.cutOff.add(member.name);
-    else this.cutOff.delete(member.name);
-    const members = new Set(this.shown.topology.members.map(({ name }) => name));
-    this.shown.topology.network?.apply({
-      isCut: (from, to) =>
-        members.has(from) && members.has(to) && (this.cutOff.has(from) || this.cutOff.has(to)),
-      delayMs: () => 0,
-    });
-    if (isCut) this.shown.observer.reportFault(member, 'cut', 'is cut off from the other members');
-    else this.shown.observer.reportFault(member, 'healed', 'is connected again');
   }
 }

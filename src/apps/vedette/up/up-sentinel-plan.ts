@@ -1,17 +1,21 @@
 /** Plans the topology of `vedette up sentinel`: a new one, or the one in its directory. */
-import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
+import { LabError } from '../../topologies/errors.js';
 import { failoverSettingsFrom } from './failover-options.js';
-import { networkFor } from './page-network.js';
+import {
+  importedSentinelSettings,
+  importedServerSettings,
+  sentinelCountFor,
+} from '../../topologies/imported/topology-settings.js';
 import { isGiven, requireMatchingOptions } from './kept-options.js';
-import type { KeptDirectory } from './kept-directory.js';
+import { keepImport, keptAccess } from './kept-import.js';
 import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
-import { withAdviceOnPorts } from './port-advice.js';
+import { portChoiceOf, startAtPort } from './port-advice.js';
 import { proxyFrom } from './proxy-option.js';
 import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
-import type { Plan, UpFlags } from './up-command.js';
+import type { Plan, PlanContext, UpFlags } from './up-command.js';
 import { demonstrateSentinel } from './up-sentinel.js';
 import { counted } from '../wrap.js';
 
@@ -21,15 +25,10 @@ export interface UpSentinelFlags extends UpFlags {
   readonly downAfter: number;
 }
 
-export function planSentinel(
-  platform: Platform,
-  flags: UpSentinelFlags,
-  command: Command,
-  directory: KeptDirectory | null,
-): Plan {
-  if (directory === null) return planNew(platform, withDemoFlags(flags), null);
-  const kept = readKeptSentinelTopology(platform.disk, directory.path);
-  if (kept === null) return planNew(platform, withDemoFlags(flags), directory);
+export function planSentinel(platform: Platform, flags: UpSentinelFlags, context: PlanContext): Plan {
+  const { command, directory, imported, relays } = context;
+  const kept = directory && readKeptSentinelTopology(platform.disk, directory.path);
+  if (directory === null || kept === null) return planNew(platform, withDemoFlags(flags), context);
 
   const { servers, sentinels } = kept;
   const counts = { replicas: servers.length - 1, sentinels: sentinels.length };
@@ -39,6 +38,9 @@ export function planSentinel(
     port: servers[0]!.port,
     sentinelPort: sentinels[0]!.port,
   });
+  if (flags.masterName !== undefined && flags.masterName !== kept.masterName)
+    throw new LabError('OTHER_TOPOLOGY', `${directory.path} holds the master ${kept.masterName}`);
+  const access = keptAccess(platform.disk, directory.path, 'sentinel', imported);
   const failover = failoverSettingsFrom(flags, servers.length);
   return {
     summary,
@@ -49,6 +51,8 @@ export function planSentinel(
         ownSessions: true,
         holdsPorts: true,
         kept,
+        ...access,
+        ...relays.newNetwork(),
         ...(await proxyFrom(platform, flags, servers[0]!.port)),
         servers: repeatEngine(flags.engine, servers.length),
         sentinels: repeatEngine(flags.engine, sentinels.length),
@@ -66,26 +70,36 @@ function withDemoFlags(flags: UpSentinelFlags): UpSentinelFlags {
   return { ...flags, fast: true, ...(flags.replicas >= 2 ? { durable: true } : {}) };
 }
 
-function planNew(platform: Platform, flags: UpSentinelFlags, directory: KeptDirectory | null): Plan {
-  const { engine, replicas, sentinels, port } = flags;
+function planNew(platform: Platform, flags: UpSentinelFlags, context: PlanContext): Plan {
+  const { command, directory, imported, relays } = context;
+  const { engine, replicas } = flags;
+  const sentinels = isGiven(command, 'sentinels') ? flags.sentinels : sentinelCountFor(imported);
+  const { quorum = 1, downAfterMs = flags.downAfter } = imported?.master ?? {};
+  if (quorum > sentinels)
+    throw new RangeError(`The quorum ${quorum} needs more than ${counted(sentinels, 'sentinel')}`);
   const failover = failoverSettingsFrom(flags, replicas + 1);
+  const portFlags = { ...flags, sentinels };
   return {
-    summary: summaryOf(flags),
+    summary: summaryOf({ replicas, sentinels }),
     start: (warn) =>
-      withAdviceOnPorts(platform, otherChoices(platform, flags), async () => {
-        const sentinelPort = await firstSentinelPort(platform, flags, warn);
+      startAtPort(platform, portChoiceOf(flags, command), otherChoices(platform, portFlags), async (port) => {
+        const sentinelPort =
+          port === 0 ? flags.sentinelPort : await firstSentinelPort(platform, portFlags, warn);
         directory?.begin();
+        if (directory !== null) keepImport(platform.disk, directory.path, 'sentinel', imported);
         return demonstrateSentinel(platform, {
-          ...(directory === null ? {} : { directory: directory.path, serverDirectives: KEEPING_DATA }),
+          directory: directory?.path,
           ownSessions: true,
-          holdsPorts: true,
-          firstPort: port,
+          ...(port === 0 ? {} : { firstPort: port, holdsPorts: true }),
           ...(await proxyFrom(platform, flags, port)),
-          ...networkFor(platform, flags),
+          ...relays.newNetwork(),
           firstSentinelPort: sentinelPort,
           servers: repeatEngine(engine, replicas + 1),
           sentinels: repeatEngine(engine, sentinels),
-          downAfterMs: flags.downAfter,
+          masterName: flags.masterName,
+          ...importedServerSettings(imported, directory === null ? [] : KEEPING_DATA),
+          ...importedSentinelSettings(imported),
+          downAfterMs: isGiven(command, 'downAfter') ? flags.downAfter : downAfterMs,
           hasTls: flags.tls ?? false,
           ...failover,
         });

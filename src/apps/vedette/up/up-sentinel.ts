@@ -4,7 +4,9 @@
 import { formatAddress } from '../../../client/address.js';
 import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressesOf, type Demonstration } from './demonstration.js';
+import { SentinelRoles } from '../../topologies/control/sentinel-roles.js';
+import { addressesOf, sentinelVariables } from '../topology-variables.js';
+import type { Demonstration } from './demonstration.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
 import {
@@ -26,12 +28,14 @@ export async function demonstrateSentinel(
 }
 
 class SentinelDemonstration implements Demonstration {
+  readonly roles: SentinelRoles;
   readonly observer: LocalObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: SentinelTopology,
   ) {
+    this.roles = new SentinelRoles(topology);
     this.observer = new LocalObserver(platform, topology);
   }
 
@@ -48,18 +52,7 @@ class SentinelDemonstration implements Demonstration {
   }
 
   environment(): Record<string, string> {
-    const { topology } = this;
-    const { address } = topology.firstMaster;
-    return {
-      VEDETTE_MASTER_NAME: topology.masterName,
-      VEDETTE_MASTER: formatAddress(address),
-      VEDETTE_MASTER_HOST: address.host,
-      VEDETTE_MASTER_PORT: String(address.port),
-      VEDETTE_SERVERS: addressesOf(topology.servers).join(','),
-      VEDETTE_SENTINELS: addressesOf(topology.sentinels).join(','),
-      ...(this.proxy === null ? {} : { VEDETTE_PROXY: formatAddress(this.proxy.address) }),
-      VEDETTE_DIRECTORY: topology.directory,
-    };
+    return sentinelVariables(this.topology);
   }
 
   readyFields(): object {
@@ -93,17 +86,6 @@ class SentinelDemonstration implements Demonstration {
     if (flags !== '') return;
     screen.line(`  new Redis({ sentinels: [{ host: '${host}', port: ${port} }],`);
     screen.line(`              name: '${masterName}' })`);
-  }
-
-  async masterToFault(): Promise<Member | null> {
-    const discovery = this.observer.discovery!;
-    const found = discovery.master ?? (await discovery.resolve().catch(() => null));
-    const master = this.topology.servers.find((server) => server.address.port === found?.address.port);
-    return master !== undefined && master.state === 'running' ? master : null;
-  }
-
-  groupOf(): Promise<readonly Member[]> {
-    return Promise.resolve(this.topology.servers);
   }
 
   async explainRestart(member: Member): Promise<string | null> {

@@ -1,41 +1,120 @@
 /** Shows three members of `vedette serve` in `vedette up serve`. */
-import { formatAddress } from '../../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
+import { RESERVED_DIRECTIVES } from '../../../base/config/scopes.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { addressOf, checkedList, CLIENT_PORT, isMemberName } from '../../../member/model/member-list.js';
+import { CONTROL_USER, type Words } from '../../topologies/imported/access.js';
+import { textOfLines, type ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Member } from '../../topologies/member.js';
+import { ReservedPorts } from '../../topologies/ports/reserved-ports.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
-import { HOST, waitForFreePorts } from '../../topologies/topology.js';
+import { HOST, requireFreePorts, waitForFreePorts } from '../../topologies/topology.js';
 import { defaultLimitMs, waitUntil } from '../../topologies/wait.js';
 import type { Screen } from '../screen.js';
 import { accessToMembers, type Access } from '../target-flags.js';
+import { commonVariables } from '../topology-variables.js';
 import { typedCommand } from '../typed-command.js';
 import type { Demonstration } from './demonstration.js';
-import { portsNear, withAdviceOnPorts } from './port-advice.js';
-import { namesFrom, NO_LOGIN, servedPorts, ServedTopology, type ServedSettings } from './served-topology.js';
+import { portsNear, startAtPort, usedOf } from './port-advice.js';
+import type { Relays } from './relay-options.js';
+import { ServedRoles } from './served-roles.js';
+import {
+  MEMBER_COUNT,
+  namesFrom,
+  servedPorts,
+  ServedTopology,
+  type ServedSettings,
+} from './served-topology.js';
 
 /** Members start their servers one after the other, so they get a multiple of the usual time. */
 const START_FACTOR = 4;
 
-export async function demonstrateServe(platform: Platform, settings: ServedSettings): Promise<Demonstration> {
-  const { shardCount } = settings;
-  checkedList(namesFrom(settings.port), [], false, shardCount);
-  const others = portsNear(settings.port, CLIENT_PORT)
-    .filter((port) => isMemberName(`${HOST}:${port + 2}`))
-    .map((port) => ({ options: `--port ${port}`, ports: servedPorts(port, shardCount) }));
-  await withAdviceOnPorts(platform, others, () =>
-    waitForFreePorts(platform, servedPorts(settings.port, shardCount)),
+/** The ports of a member that lie in other blocks of {@link ReservedPorts}, and the distance of its highest port. */
+const NEAR_PORT_DISTANCES = [1000, 2000, 3000];
+const FAR_PORT_DISTANCE = 20_000;
+const SHARD_PORT_STEP = 20;
+
+/** The part of the user's file that members accept. They manage replication, persistence and the default user themselves. */
+export function servedConfiguration(
+  imported: ImportedConfiguration | null,
+): Pick<ServedSettings, 'access' | 'directives'> & { readonly notes: readonly string[] } {
+  if (imported === null) return { notes: [] };
+  const isManaged = ([name, user]: Words): boolean =>
+    name in RESERVED_DIRECTIVES ||
+    name === 'rename-command' ||
+    (name === 'user' && /^(default$|vedette-)/.test(user));
+  const { server: password } = imported.access.passwords;
+  const managed = imported.serverLines
+    .filter((words) => isManaged(words) && words[0] !== 'requirepass' && words[1] !== CONTROL_USER)
+    .map(([name, user]) => (name === 'user' ? `user ${user}` : name));
+  const note = `Left out, because the members manage them: ${[...new Set(managed)].join(', ')}.`;
+  return {
+    access: { control: { password }, passwords: { server: password, sentinel: password } },
+    directives: textOfLines(imported.serverLines.filter((words) => !isManaged(words))),
+    notes: [...imported.notes, ...(managed.length === 0 ? [] : [note])],
+  };
+}
+
+export async function demonstrateServe(
+  platform: Platform,
+  settings: Omit<ServedSettings, 'port'>,
+  { port, mayMove }: { readonly port: number; readonly mayMove: boolean },
+  relays: Relays,
+): Promise<Demonstration> {
+  const { shardCount, directory } = settings;
+  if (port === 0 && directory !== undefined)
+    throw new RangeError('The members in --dir are named by their ports, so --port cannot be 0');
+  checkedList(namesFrom(port || CLIENT_PORT), [], false, shardCount);
+  const others = portsNear(port, CLIENT_PORT)
+    .filter((other) => isMemberName(`${HOST}:${other + 2}`))
+    .map((other) => ({ options: `--port ${other}`, ports: servedPorts(other, shardCount) }));
+  const choice = { port, mayMove: mayMove && directory === undefined };
+  return startAtPort(platform, choice, others, async (wanted) => {
+    const reserved = new ReservedPorts(platform);
+    const first = wanted === 0 ? await reservePorts(platform, reserved, shardCount) : wanted;
+    // The members of an earlier run may still be ending. That is not worth a wait if other ports will do.
+    await (choice.mayMove ? requireFreePorts : waitForFreePorts)(platform, servedPorts(first, shardCount));
+    const startTimeoutMs = START_FACTOR * defaultLimitMs(platform);
+    const topology = new ServedTopology(platform, {
+      startTimeoutMs,
+      ...settings,
+      port: first,
+      ...relays.newNetwork(),
+    });
+    topology.keepReserved(reserved);
+    return demonstrate(platform, topology);
+  });
+}
+
+/** @returns the first member's port */
+async function reservePorts(
+  platform: Platform,
+  reserved: ReservedPorts,
+  shardCount?: number,
+): Promise<number> {
+  const shardBlocks = Array.from(
+    { length: (shardCount ?? 1) - 1 },
+    (_, index) => SHARD_PORT_STEP * (index + 1),
   );
-  const limitMs = defaultLimitMs(platform);
-  const topology = new ServedTopology(platform, { startTimeoutMs: START_FACTOR * limitMs, ...settings });
+  const distances = [...new Set([...NEAR_PORT_DISTANCES, ...shardBlocks])];
+  for (;;) {
+    // The first port of the row is the proxy's.
+    const port = 1 + (await reserved.takeRow(1 + MEMBER_COUNT, FAR_PORT_DISTANCE, distances));
+    if ((await usedOf(platform, servedPorts(port, shardCount))).length === 0) return port;
+  }
+}
+
+async function demonstrate(platform: Platform, topology: ServedTopology): Promise<Demonstration> {
   try {
     await topology.start();
-    let master: Member | null = null;
-    await waitUntil(platform, limitMs, async () =>
-      (master = await topology.master()) === null ? 'no master' : null,
+    const roles = await ServedRoles.of(topology);
+    let master: Member | undefined;
+    await waitUntil(platform, defaultLimitMs(platform), async () =>
+      ([master] = await roles.masters()).length === 0 ? 'no master' : null,
     );
-    return new ServeDemonstration(platform, topology, master!, topology.proxy!);
+    return new ServeDemonstration(platform, topology, roles, master!);
   } catch (error) {
     await topology.close();
     throw error;
@@ -44,14 +123,16 @@ export async function demonstrateServe(platform: Platform, settings: ServedSetti
 
 class ServeDemonstration implements Demonstration {
   readonly observer: LocalObserver;
+  private readonly proxyAddress: HostAndPort;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: ServedTopology,
+    readonly roles: ServedRoles,
     readonly firstMaster: Member,
-    readonly proxy: TopologyProxy,
   ) {
-    const { members, names, masterName, password, shardServers } = topology;
+    const { members, names, masterName, logins, shardServers } = topology;
+    this.proxyAddress = topology.proxy!.address;
     // A member publishes the steps of a failover at its port for Sentinel clients.
     const sentinels = members.map((member, index) => {
       const { name, engine, state, logFile } = member;
@@ -62,7 +143,7 @@ class ServeDemonstration implements Demonstration {
         state,
         logFile,
         role: 'sentinel',
-        address,
+        address: { host: member.address.host, port: address.port },
         announced: address,
         call: member.call.bind(member),
       };
@@ -71,9 +152,13 @@ class ServeDemonstration implements Demonstration {
       ...(shardServers === null
         ? { members: [...members, ...sentinels], masterName }
         : { members: shardServers.all }),
-      password,
+      logins,
       forClients: () => topology.forClients(),
     });
+  }
+
+  get proxy(): TopologyProxy | null {
+    return this.topology.proxy;
   }
 
   get publicAddresses(): ReadonlyMap<string, string> {
@@ -88,21 +173,21 @@ class ServeDemonstration implements Demonstration {
   access(): Promise<Access> {
     return accessToMembers(
       this.platform,
-      { timeout: DEFAULT_TIMEOUT_MS, ...NO_LOGIN },
+      { timeout: DEFAULT_TIMEOUT_MS, ...this.topology.loginFlags },
       this.topology.names,
       'show',
     );
   }
 
   environment(): Record<string, string> {
-    const { names, masterName, directory, shardServers } = this.topology;
+    const { names, masterName, shardServers } = this.topology;
     return {
       VEDETTE_MEMBERS: names.join(),
       ...(shardServers === null
         ? { VEDETTE_MASTER_NAME: masterName, VEDETTE_SENTINELS: this.sentinels.join() }
         : { VEDETTE_NODES: shardServers.addresses.join() }),
-      VEDETTE_PROXY: formatAddress(this.proxy.address),
-      VEDETTE_DIRECTORY: directory,
+      VEDETTE_PROXY: formatAddress(this.proxyAddress),
+      ...commonVariables(this.topology),
     };
   }
 
@@ -110,25 +195,17 @@ class ServeDemonstration implements Demonstration {
     const { names: members, masterName, shardServers } = this.topology;
     const discovery =
       shardServers === null ? { masterName, sentinels: this.sentinels } : { nodes: shardServers.addresses };
-    return { members, ...discovery, proxy: formatAddress(this.proxy.address) };
+    return { members, ...discovery, proxy: formatAddress(this.proxyAddress) };
   }
 
   introduce(screen: Screen): void {
     const { names, directory } = this.topology;
     screen.field('members', names.join(' '));
-    screen.field('proxy', formatAddress(this.proxy.address), '(a separate proxy, unaffected by faults)');
+    screen.field('proxy', formatAddress(this.proxyAddress), '(a separate proxy, unaffected by faults)');
     screen.field('files', directory);
     screen.line();
-    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} -p ${this.proxy.address.port}`);
+    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} -p ${this.proxyAddress.port}`);
     screen.indented(`${typedCommand(this.platform, 'vedette')} status ${names.join()}`);
-  }
-
-  masterToFault(): Promise<Member | null> {
-    return this.topology.master();
-  }
-
-  groupOf(): Promise<readonly Member[]> {
-    return Promise.resolve(this.topology.members);
   }
 
   explainRestart({ name }: Member): Promise<string> {

@@ -11,8 +11,11 @@ import type { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
 import { EventPrinter } from './event-printer.js';
 import { RunningCounter } from './running-counter.js';
-import { tlsEnvironment, tlsField } from './tls-notes.js';
+import { tlsField } from './tls-notes.js';
 import { TopologyKeys } from './topology-keys.js';
+import type { ControlOptions, OpenControl } from './up-control.js';
+
+const EXPOSURE_WARNING = 'Warning: other machines can connect, and the servers have no requirepass.';
 
 export interface UpOptions {
   /** Describes the topology. */
@@ -27,6 +30,13 @@ export interface UpOptions {
   readonly hasCounter: boolean;
   /** Serve the live page, on this port or on the usual one; null: no page. */
   readonly page: { readonly port: number | undefined } | null;
+  readonly control: ControlOptions;
+}
+
+interface Running {
+  readonly demonstration: Demonstration;
+  readonly site: OpenControl;
+  readonly tookMs: number;
 }
 
 /** @returns the exit status: that of the command, if there is one */
@@ -54,11 +64,22 @@ export async function up(
     const { topology } = demonstration;
     try {
       if (mustEnd) return 1;
-      if (command === undefined) {
-        return await show(platform, terminal, screen, options, demonstration, tookMs, askedToEnd);
+      const { openControl } = await import('./up-control.js');
+      const site = await openControl(platform, demonstration, options.control);
+      try {
+        if (options.control.isExposed && topology.password === undefined) screen.error(EXPOSURE_WARNING);
+        if (command === undefined)
+          return await show(platform, terminal, screen, options, { demonstration, site, tookMs }, askedToEnd);
+        await demonstration.observer.start();
+        if (mustEnd) return 1;
+        const environment = { ...demonstration.environment(), ...site.variables };
+        return await runCommand(platform, command, environment, topology.guard);
+      } finally {
+        site.close();
+        // A reset would start members after the end of the topology. Its caller gets its failure.
+        await Promise.allSettled([site.control.runningReset]);
+        demonstration.observer.stop();
       }
-      const environment = { ...demonstration.environment(), ...tlsEnvironment(topology) };
-      return await runCommand(platform, command, environment, topology.guard);
     } finally {
       await topology.close();
     }
@@ -73,24 +94,16 @@ async function show(
   terminal: Terminal,
   screen: Screen,
   { summary, isVerbose, hasCounter, page: wanted }: UpOptions,
-  demonstration: Demonstration,
-  tookMs: number,
+  { demonstration, site, tookMs }: Running,
   askedToEnd: Promise<void>,
 ): Promise<number> {
-  const { topology, observer, proxy } = demonstration;
+  const { topology, observer } = demonstration;
+  const { control } = site;
   const printer = new EventPrinter(screen, observer, isVerbose, demonstration.publicAddresses);
-  for (const member of topology.members) {
-    member.on('exit', ({ code, signal }, timeMs) => {
-      const how = signal === null ? `with status ${code}` : `by ${signal}`;
-      observer.reportFault(member, 'exit', `process ended ${how}`, timeMs);
-    });
-    member.on('change', (change) =>
-      observer.reportFault(member, change, change === 'restarted' ? `process ${member.pid}` : ''),
-    );
-  }
+  printer.follow(control);
   const hasKeys = terminal.isInputTerminal && terminal.isOutputTerminal && !screen.isJson;
   const page =
-    wanted && (await (await import('./up-page.js')).openPage(platform, demonstration, wanted.port));
+    wanted && (await (await import('./up-page.js')).openPage(platform, demonstration, control, wanted.port));
   await observer.start();
   if (screen.isJson) {
     const { directory } = topology;
@@ -100,54 +113,49 @@ async function show(
       ...demonstration.readyFields(),
       ...tlsField(topology),
       page: page?.url,
+      control: { url: site.url, token: site.token },
       directory,
     });
   } else {
-    const group = await demonstration.groupOf(demonstration.firstMaster);
-    introduce(
-      screen,
-      demonstration,
-      `Ready in ${tookMs} ms: ${summary}`,
-      meaningOf(group),
-      page?.url,
-      hasKeys,
-    );
+    const { firstMaster } = demonstration;
+    const durability = meaningOf([firstMaster, ...(await control.roles.replicasOf(firstMaster))]);
+    screen.line(screen.colors.bold(`Ready in ${tookMs} ms: ${summary}`));
+    screen.line();
+    if (durability !== null) screen.field('durable', durability);
+    if (page !== null) screen.field('page', page.url);
+    demonstration.introduce(screen);
+    explainFaults(screen, site, hasKeys);
   }
-  const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, printer) : null;
-  const counter =
-    hasKeys && hasCounter && proxy !== null
-      ? new RunningCounter(platform, topology, proxy, {
+  const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, control, printer) : null;
+  const startCounter = (): RunningCounter | null =>
+    hasKeys && hasCounter && demonstration.proxy !== null
+      ? new RunningCounter(platform, topology, demonstration.proxy, {
           onState: (text) => screen.footer(text),
           onReport: (text) => observer.reportClient('counter', text),
         })
       : null;
+  let counter = startCounter();
+  control.on('reset', () => {
+    counter?.stop();
+    counter = startCounter();
+  });
   await Promise.race([askedToEnd, ...(keys === null ? [] : [keys.untilQuit()])]);
   counter?.stop();
   screen.footer('');
   keys?.stop();
   page?.close();
-  observer.stop();
-  for (const member of topology.members) member.removeAllListeners('exit');
   return 0;
 }
 
-function introduce(
-  screen: Screen,
-  demonstration: Demonstration,
-  title: string,
-  durability: string | null,
-  pageUrl: string | undefined,
-  hasKeys: boolean,
-): void {
-  const { bold, dim } = screen.colors;
-  screen.line(bold(title));
+function explainFaults(screen: Screen, { variables }: OpenControl, hasKeys: boolean): void {
   screen.line();
-  if (durability !== null) screen.field('durable', durability);
-  if (pageUrl !== undefined) screen.field('page', pageUrl);
-  demonstration.introduce(screen);
+  screen.line('  For `vedette control` in another terminal:');
+  for (const [name, value] of Object.entries(variables)) screen.line(`  export ${name}=${value}`);
   if (hasKeys) {
     screen.line();
-    screen.line(dim('  k kill a master  p pause/resume it  r restart what is down  s status  q quit'));
+    screen.line(
+      screen.colors.dim('  k kill a master  p pause/resume it  r restart what is down  s status  q quit'),
+    );
   }
   screen.line();
 }

@@ -148,8 +148,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  makeDirectorySync(path: string): void {
-    mkdirSync(path, { recursive: true });
+  makeDirectorySync(path: string, mode?: number): void {
+    mkdirSync(path, { recursive: true, mode });
   }
 
   listDirectorySync(path: string): string[] {

@@ -50,6 +50,16 @@ function renewingServer(settings: () => TlsServerSettings) {
   });
 }
 
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<string | null> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    length += chunk.length;
+    if (length <= maxBytes) chunks.push(chunk);
+  }
+  return length > maxBytes ? null : Buffer.concat(chunks).toString('utf8');
+}
+
 async function respond(
   request: IncomingMessage,
   response: ServerResponse,
@@ -60,6 +70,7 @@ async function respond(
     target: request.url ?? '',
     localAddress: (request.socket.localAddress ?? '').replace(/^::ffff:/, ''),
     header: (name) => request.headers[name]?.toString(),
+    readBody: (maxBytes) => readBody(request, maxBytes),
   });
   response.writeHead(status, headers);
   if (typeof body !== 'function') return void response.end(body);

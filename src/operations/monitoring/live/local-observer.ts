@@ -41,8 +41,22 @@ export interface LocalTopology {
   readonly members: readonly LocalMember[];
   /** Absent in a cluster. */
   readonly masterName?: string;
-  readonly password: string | undefined;
+  readonly logins: Logins;
   forClients(): ClientPlatform;
+}
+
+type Logins = Readonly<
+  Record<'server' | 'sentinel', { readonly username?: string; readonly password?: string }>
+>;
+
+/** The logins as options of a discovery or a proxy. */
+export function discoveryLogins({ server, sentinel }: Logins) {
+  return {
+    masterUsername: server.username,
+    masterPassword: server.password,
+    sentinelUsername: sentinel.username,
+    sentinelPassword: sentinel.password,
+  };
 }
 
 const LOOK_INTERVAL_MS = 20;
@@ -62,12 +76,13 @@ export class LocalObserver extends Observer {
     platform: Platform,
     private readonly topology: LocalTopology,
   ) {
-    const { members, masterName: name, password } = topology;
+    const { members, masterName: name, logins } = topology;
+    const { username, password } = logins[name === undefined ? 'server' : 'sentinel'];
     const voters = members.filter(({ role }) => name === undefined || role === 'sentinel');
     const machine = { ...topology.forClients(), clock: platform.clock };
     super(machine, {
       mode: name === undefined ? 'cluster' : 'sentinel',
-      credentials: credentialsFromText(undefined, name === undefined ? password : undefined),
+      credentials: credentialsFromText(username, password),
       voters: () => new Map(voters.map(({ announced, address }) => [formatAddress(announced), address])),
     });
     if (name === undefined) {
@@ -78,7 +93,7 @@ export class LocalObserver extends Observer {
     this.discovery = new MasterDiscovery(machine, {
       sentinels: voters.map(({ announced }) => announced),
       name,
-      ...(password === undefined ? {} : { masterPassword: password }),
+      ...discoveryLogins(logins),
       livenessPing: { intervalMs: 100, deadlineMs: 500 },
     });
     this.discovery.on('master', ({ address, configEpoch }, previous) => {
@@ -95,7 +110,7 @@ export class LocalObserver extends Observer {
     this.update();
     this.discovery?.start();
     if (this.discovery === null) this.timer = this.platform.timers.every(LOOK_INTERVAL_MS, () => this.look());
-    await Promise.all([this.discovery?.resolve(), ...[...this.logs.keys()].map((node) => this.ask(node))]);
+    await this.catchUp();
   }
 
   override stop(): void {
@@ -104,6 +119,12 @@ export class LocalObserver extends Observer {
     this.discovery?.stop();
     this.timer?.cancel();
     this.timer = null;
+  }
+
+  /** Takes in the present state, so that no later step tells of an earlier change. */
+  async catchUp(): Promise<void> {
+    await Promise.all([this.discovery?.resolve(), ...[...this.logs.keys()].map((node) => this.ask(node))]);
+    this.readLogs();
   }
 
   /** Its own views are newer than those of a monitor. */

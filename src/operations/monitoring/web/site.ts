@@ -38,14 +38,14 @@ export function respond(
 export async function openSite(
   hash: Hashing,
   options: SiteOptions,
-  route: Route,
+  route: (url: URL, method: string, request: HttpRequest) => ReturnType<Route>,
 ): Promise<HttpListener & { url: string }> {
   const scheme = options.tls === null ? 'http' : 'https';
   const listener = await listenForHttp(options, async (request) => {
     const refusal = PROBES.has(request.target) ? null : refusalOf(request, options, hash);
     if (refusal !== null) return refusal;
     const url = `${scheme}://site${request.target}`;
-    return URL.canParse(url) ? route(new URL(url), request.method) : respond(400, 'Bad path\n');
+    return URL.canParse(url) ? route(new URL(url), request.method, request) : respond(400, 'Bad path\n');
   });
   return { ...listener, url: `${scheme}://${formatAddress({ host: options.host, port: listener.port })}/` };
 }

@@ -47,11 +47,32 @@ describe('an unknown option or an invalid value is refused with an explanation',
     expect(() => new MasterDiscovery(platform, misspelt)).toThrow(
       "MasterDiscovery has no option 'sentinelTimeout'",
     );
-    expect(() => new ClusterDiscovery(platform, { nodes: 'localhost:7000' as never })).toThrow(
-      "ClusterDiscovery: nodes must be a list of { host, port }, not 'localhost:7000'",
+    expect(() => new ClusterDiscovery(platform, { nodes: 'localhost' })).toThrow(
+      "ClusterDiscovery: nodes must be a list of { host, port } or 'host:port', not 'localhost'",
     );
   });
+
+  test.each([
+    [{ sentinels: ['a:1'] }, 'MasterDiscovery needs the option name: text'],
+    [{ name: 'mymaster' }, 'MasterDiscovery needs the option sentinels: a list'],
+    [{ name: 'mymaster', sentinels: [] }, 'at least one sentinel in the option sentinels'],
+    [{ name: 'mymaster', sentinels: ['a:1', 'b'] }, /sentinels must be .*, not \['a:1', 'b'\]$/],
+    [{ name: 'mymaster', sentinels: [{ hostname: 'a', port: 1 }] }, 'not [an object with hostname, port]'],
+    [{ name: 'mymaster', sentinels: ['redis://:secret@a:1'] }, /not \[a URL\]$/],
+  ])('MasterDiscovery(%j) names the option', (options, message) => {
+    expect(() => new MasterDiscovery(platform, options as never)).toThrow(message);
+  });
 });
+
+test.each([['a:1,[::1]:2'], [['a:1', '[::1]:2']], [[{ host: 'a', port: 1 }, '[::1]:2']]])(
+  'addresses may be given as %j',
+  (nodes) => {
+    expect(new ClusterDiscovery(platform, { nodes }).nodes).toEqual([
+      { host: 'a', port: 1 },
+      { host: '::1', port: 2 },
+    ]);
+  },
+);
 
 test('undefined and null count as absent, and numbers may be text', async () => {
   const options = { port: undefined, dir: undefined, log: null, startTimeoutMs: '30000', unknown: undefined };

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Timeline } from '../../../../src/apps/embedding/timeline.js';
-import { LAST_EPOCH, toEpoch } from '../../../../src/failover/epoch.js';
-import type { FailoverEvent } from '../../../../src/failover/events.js';
-import { toNodeId } from '../../../../src/failover/identity.js';
+import { Timeline } from '../../../../../src/apps/topologies/control/timeline.js';
+import { LAST_EPOCH, toEpoch } from '../../../../../src/failover/epoch.js';
+import type { FailoverEvent } from '../../../../../src/failover/events.js';
+import { toNodeId } from '../../../../../src/failover/identity.js';
 
 const EVENT: FailoverEvent = {
   kind: 'elected',

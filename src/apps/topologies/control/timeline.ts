@@ -1,13 +1,17 @@
 /** The timeline of a topology: the faults of a test and the steps of failovers, in order. */
-import type { FailoverEvent } from '../../failover/events.js';
-import type { Sighting } from '../../operations/monitoring/live/local-observer.js';
+import type { FailoverEvent } from '../../../failover/events.js';
+import type { Sighting } from '../../../operations/monitoring/live/local-observer.js';
 
 /** A fault that a test injected, or its end. */
 export type Fault =
-  | { readonly fault: 'kill' | 'pause' | 'resume' | 'restart' | 'drop-replies'; readonly member: string }
+  | {
+      readonly fault: 'kill' | 'pause' | 'resume' | 'restart' | 'drop-replies' | 'switchover';
+      readonly member: string;
+    }
   | { readonly fault: 'slow'; readonly member: string; readonly delayMs: number }
   | { readonly fault: 'partition'; readonly left: readonly string[]; readonly right: readonly string[] }
-  | { readonly fault: 'heal' };
+  /** Without `member` all faults of the links have ended. */
+  | { readonly fault: 'heal'; readonly member?: string };
 
 /** An entry of {@link StartedTopology.timeline}. `timeMs` is wall-clock time in milliseconds since the Unix epoch. */
 export type TimelineEntry =

@@ -1,5 +1,5 @@
 /** The faults of a topology's links: partitions, delays and lost replies. */
-import { OPEN_LINKS, type LinkRule, type Party } from '../../base/platform/embedded/index.js';
+import { OPEN_LINKS, type LinkRule, type Party } from '../../../base/platform/embedded/index.js';
 
 interface Partition {
   readonly left: ReadonlySet<Party>;
@@ -15,6 +15,7 @@ export class LinkFaults implements LinkRule {
   private partitions: Partition[] = [];
   private readonly delays = new Map<Party, number>();
   private readonly mute = new Set<Party>();
+  private randomDelayMs: (() => number) | null = null;
 
   constructor(private readonly network: FaultyNetwork) {}
 
@@ -36,7 +37,29 @@ export class LinkFaults implements LinkRule {
     this.network.apply(this);
   }
 
+  /** Delays each piece of data on every link by a time of its own. */
+  jitter(delayMs: () => number): void {
+    this.randomDelayMs = delayMs;
+    this.network.apply(this);
+  }
+
+  /** Whether a fault was applied to this party. A partition is applied to its left side. */
+  hasFault(party: Party): boolean {
+    return (
+      this.partitions.some(({ left }) => left.has(party)) || this.delays.has(party) || this.mute.has(party)
+    );
+  }
+
+  /** Ends the faults that were applied to this party. */
+  healParty(party: Party): void {
+    this.partitions = this.partitions.filter(({ left }) => !left.has(party));
+    this.delays.delete(party);
+    this.mute.delete(party);
+    this.network.apply(this);
+  }
+
   heal(): void {
+    this.randomDelayMs = null;
     this.partitions = [];
     this.delays.clear();
     this.mute.clear();
@@ -50,7 +73,7 @@ export class LinkFaults implements LinkRule {
   }
 
   delayMs(from: Party, to: Party): number {
-    return (this.delays.get(from) ?? 0) + (this.delays.get(to) ?? 0);
+    return (this.delays.get(from) ?? 0) + (this.delays.get(to) ?? 0) + (this.randomDelayMs?.() ?? 0);
   }
 
   losesReplies(of: Party): boolean {

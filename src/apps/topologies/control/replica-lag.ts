@@ -1,9 +1,11 @@
 /** Compares a replica with its master, by the replies of both. */
-import type { Reply } from '../../client/reply.js';
-import type { Member } from '../topologies/member.js';
+import type { Reply } from '../../../client/reply.js';
+import type { Member } from '../member.js';
+
+type Server = Pick<Member, 'name' | 'announced' | 'call'>;
 
 /** The problem as text, or null if the replica follows the master and has its whole stream. */
-export async function lagOf(master: Member, replica: Member): Promise<string | null> {
+export async function lagOf(master: Server, replica: Server): Promise<string | null> {
   const [role, offset] = listOf(await master.call('ROLE'));
   if (role !== 'master') return `${master.name} is ${String(role)}`;
   const [replicaRole, , port, state, replicaOffset] = listOf(await replica.call('ROLE'));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { LinkFaults } from '../../../../src/apps/embedding/link-faults.js';
-import { OPEN_LINKS, type LinkRule } from '../../../../src/base/platform/embedded/index.js';
+import { LinkFaults } from '../../../../../src/apps/topologies/control/link-faults.js';
+import { OPEN_LINKS, type LinkRule } from '../../../../../src/base/platform/embedded/index.js';
 
 function withRules(): { readonly faults: LinkFaults; readonly rules: LinkRule[] } {
   const rules: LinkRule[] = [];

@@ -1,0 +1,44 @@
+/** The logins in a topology that has the passwords and users of the user's files. Pure. */
+import { textFromBytes } from '../../../base/resp/ascii.js';
+
+/** The words of a line, as bytes. */
+export type Words = readonly string[];
+
+/** The files may switch the default user off, and have only the hashes of passwords. So each member gets one further user. */
+export const CONTROL_USER = 'vedette-control';
+
+/** As text. */
+export interface Access {
+  /** The login with which the topology is started and controlled. */
+  readonly control: { readonly username?: string; readonly password?: string };
+  /** The passwords of the default user, if the files have them. */
+  readonly passwords: { readonly server?: string; readonly sentinel?: string };
+}
+
+export function controlUserLine(password: string): Words {
+  return ['user', CONTROL_USER, 'on', `>${password}`, '~*', '&*', '+@all'];
+}
+
+/** The last word of the last line that begins with these words. */
+export function lastValue(lines: readonly Words[], ...first: Words): string | undefined {
+  return lines.findLast((words) => first.every((word, index) => words[index] === word))?.at(-1);
+}
+
+/** Whether a connection without a login is refused. */
+export function needsLogin(lines: readonly Words[]): boolean {
+  const rules = defaultRules(lines);
+  if (rules === undefined) return (lastValue(lines, 'requirepass') ?? '') !== '';
+  return !rules.includes('nopass') || !rules.includes('on');
+}
+
+/** The password of the default user as text; undefined if it needs none, or if the lines have only its hash. */
+export function defaultPassword(lines: readonly Words[]): string | undefined {
+  if (!needsLogin(lines)) return undefined;
+  const inRule = defaultRules(lines)?.findLast((rule) => rule.startsWith('>'));
+  const password = inRule?.slice(1) ?? lastValue(lines, 'requirepass');
+  return password === undefined || password === '' ? undefined : textFromBytes(password);
+}
+
+function defaultRules(lines: readonly Words[]): Words | undefined {
+  return lines.findLast(([name, user]) => name === 'user' && user === 'default')?.slice(2);
+}

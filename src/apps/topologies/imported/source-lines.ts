@@ -1,0 +1,104 @@
+/** Reads the lines of the user's configuration files, and of the files that they include. It only reads. */
+import { basename, dirname, join, resolve } from 'node:path';
+import { textOfFile } from '../../../base/config/file-text.js';
+import { hasGlobCharacters, matchingPaths } from '../../../base/config/include-paths.js';
+import type { Disk } from '../../../base/platform/platform.js';
+import { textOfReplacedFile } from '../../../base/platform/in-place-replacement.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { splitWords, textFromBytes, toLowerAscii } from '../../../base/resp/ascii.js';
+import { LabError } from '../errors.js';
+
+export interface SourceLine {
+  /** Bytes. The first word is in lower case. */
+  readonly words: readonly string[];
+  /** `redis.conf, line 12` */
+  readonly place: string;
+}
+
+export interface SourceFile {
+  readonly lines: readonly SourceLine[];
+  /** The files that it names and that this machine lacks. */
+  readonly missing: readonly string[];
+}
+
+/**
+ * The lines of a file. Those of included files stand in the place of `include`, and the users of an `aclfile` follow that line.
+ * @throws LabError BAD_CONFIGURATION
+ */
+export function readSourceFile(disk: Disk, path: string): SourceFile {
+  const lines: SourceLine[] = [];
+  const missing: string[] = [];
+  const read = (file: string, openFiles: readonly string[], isAclFile: boolean): void => {
+    for (const line of linesIn(disk, file, isAclFile)) {
+      const [name, value = ''] = line.words;
+      if (isAclFile && name !== 'user') throw badLine(line, 'a line of an ACL file must begin with user');
+      if (name !== 'include') lines.push(line);
+      if ((name !== 'include' && name !== 'aclfile') || value === '') continue;
+      const named = textFromBytes(value);
+      const found = filesNamed(disk, named, dirname(disk.absolutePath(path)), openFiles);
+      if (found.length === 0 && !hasGlobCharacters(named)) missing.push(named);
+      for (const each of found) {
+        if (openFiles.includes(each)) throw badLine(line, `${each} includes itself`);
+        read(each, [...openFiles, each], name === 'aclfile');
+      }
+    }
+  };
+  read(path, [disk.absolutePath(path)], false);
+  return { lines, missing };
+}
+
+export function badLine({ place }: SourceLine, reason: string): LabError {
+  return new LabError('BAD_CONFIGURATION', `${place}: ${reason}`);
+}
+
+/**
+ * The paths are those of another machine. So a copy beside the main file comes before a file of this machine that happens to
+ * have the path.
+ */
+function filesNamed(disk: Disk, named: string, directory: string, openFiles: readonly string[]): string[] {
+  const path = resolve(directory, named);
+  if (hasGlobCharacters(named)) return matchingPaths(disk, path);
+  const copy = join(directory, basename(named));
+  const candidates = path.startsWith(`${directory}/`) ? [path, copy] : [copy, path];
+  const files = candidates.filter(
+    (each) => (each === path || !openFiles.includes(each)) && isFile(disk, each),
+  );
+  return files.slice(0, 1);
+}
+
+function isFile(disk: Disk, path: string): boolean {
+  try {
+    return disk.statusSync(path)?.isFile === true;
+  } catch (error) {
+    // The path leads through a directory that this user cannot enter.
+    if (isSystemError(error)) return false;
+    throw error;
+  }
+}
+
+/** An ACL file has no quoting. */
+function linesIn(disk: Disk, path: string, isAclFile: boolean): SourceLine[] {
+  return textOf(disk, path)
+    .split('\n')
+    .flatMap((raw, index) => {
+      const text = raw.replace(/^[ \t]+|[ \t]+$/g, '');
+      if (text === '' || text.startsWith('#')) return [];
+      const place = `${path}, line ${index + 1}`;
+      const words = isAclFile ? text.split(/[ \t]+/) : splitWords(text);
+      if (words === null) throw badLine({ words: [], place }, 'the quotes are unbalanced');
+      return words.length === 0 ? [] : [{ words: [toLowerAscii(words[0]), ...words.slice(1)], place }];
+    });
+}
+
+function textOf(disk: Disk, path: string): string {
+  let bytes: Buffer;
+  try {
+    bytes = textOfReplacedFile(disk.readFileSync(path));
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    throw new LabError('BAD_CONFIGURATION', `${path} cannot be read: ${systemErrorText(error)}`);
+  }
+  const text = textOfFile(bytes);
+  if ('refusal' in text) throw new LabError('BAD_CONFIGURATION', `${path} ${text.refusal}`);
+  return text.value;
+}

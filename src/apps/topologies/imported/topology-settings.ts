@@ -1,0 +1,38 @@
+/** The settings of the two kinds of topologies for an imported configuration. Pure. */
+import type { ClusterTopologySettings } from '../cluster/cluster-topology.js';
+import type { SentinelTopologySettings } from '../sentinel-topology.js';
+import { textOfLines, type ImportedConfiguration } from './imported-configuration.js';
+
+const USUAL_SENTINELS = 3;
+
+/** @param ownDirectives lines for the servers, which override those of the file */
+export function importedServerSettings(
+  imported: ImportedConfiguration | null,
+  ownDirectives: readonly string[],
+): Pick<ClusterTopologySettings, 'access' | 'serverDirectives'> {
+  if (imported === null) return { serverDirectives: ownDirectives };
+  return {
+    access: imported.access,
+    serverDirectives: [...textOfLines(imported.serverLines), ...ownDirectives],
+  };
+}
+
+/** The timeout is not among them, because a flag may override it. */
+export function importedSentinelSettings(
+  imported: ImportedConfiguration | null,
+): Pick<
+  SentinelTopologySettings,
+  'sentinelDirectives' | 'masterName' | 'quorum' | 'failoverTimeoutMs' | 'parallelSyncs'
+> {
+  if (imported === null) return {};
+  const sentinelDirectives = textOfLines(imported.sentinelLines);
+  if (imported.master === null) return { sentinelDirectives };
+  const { masterName, quorum, failoverTimeoutMs, parallelSyncs } = imported.master;
+  return { sentinelDirectives, masterName, quorum, failoverTimeoutMs, parallelSyncs };
+}
+
+/** Three sentinels if they can reach the quorum, otherwise as many as have it as their majority. */
+export function sentinelCountFor(imported: ImportedConfiguration | null): number {
+  const quorum = imported?.master?.quorum ?? 1;
+  return quorum <= USUAL_SENTINELS ? USUAL_SENTINELS : 2 * quorum - 1;
+}

@@ -1,0 +1,60 @@
+/** What the commands of the user's program do, from the server's own reply to COMMAND. Pure. */
+import type { Reply } from '../../../../client/reply.js';
+import { toLowerAscii } from '../../../../base/resp/ascii.js';
+import { listOf } from '../../../topologies/control/replica-lag.js';
+
+export interface CommandFact {
+  /** Null for a command that is not about data. */
+  readonly kind: 'write' | 'read' | null;
+  /** Its first key; null if it has none. */
+  readonly key: string | null;
+}
+
+/** Only the script knows whether it writes. */
+const SCRIPTS = /^(eval|evalsha|fcall)$/;
+/** The position of the first key of commands that COMMAND describes only as movable. */
+const KEY_POSITIONS: ReadonlyMap<string, number> = new Map([
+  ...['eval', 'evalsha', 'fcall', 'blmpop', 'bzmpop'].map((name) => [name, 3] as const),
+  ...['lmpop', 'zmpop'].map((name) => [name, 2] as const),
+]);
+const UNCHANGED_AT_ZERO =
+  /^(copy|del|p?expire(at)?|hdel|hsetnx|[lr]pushx|lrem|move|m?setnx|persist|pfadd|renamenx|sadd|smove|srem|unlink|xack|xdel|xtrim|zrem\w*)$/;
+const EMPTY_REPLIES = ['$-1\r\n', '*-1\r\n', '_\r\n', '*0\r\n'];
+
+export class CommandFacts {
+  private readonly byName = new Map<string, { kind: CommandFact['kind']; keyPosition: number }>();
+
+  constructor(commands: Reply) {
+    for (const command of listOf(commands)) {
+      this.add(command);
+      for (const subcommand of listOf(listOf(command)[9] ?? null)) this.add(subcommand);
+    }
+  }
+
+  of(args: readonly string[]): CommandFact {
+    const name = toLowerAscii(args[0]);
+    const known = this.byName.get(`${name}|${toLowerAscii(args[1] ?? '')}`) ?? this.byName.get(name);
+    if (known === undefined) return { kind: null, key: null };
+    const streams = name === 'xreadgroup' ? args.findLastIndex((arg) => toLowerAscii(arg) === 'streams') : -1;
+    const position = streams === -1 ? known.keyPosition : streams + 1;
+    return { kind: known.kind, key: position > 0 ? (args[position] ?? null) : null };
+  }
+
+  private add(command: Reply): void {
+    const [givenName, , givenFlags, firstKey] = listOf(command);
+    const [name, flags] = [String(givenName), listOf(givenFlags)];
+    const isWrite = flags.includes('write') || SCRIPTS.test(name);
+    const kind = isWrite ? 'write' : flags.includes('readonly') ? 'read' : null;
+    this.byName.set(name, { kind, keyPosition: KEY_POSITIONS.get(name) ?? Number(firstKey) });
+  }
+}
+
+/** Whether the reply to a write shows that it has changed nothing, so that there is nothing to lose. */
+export function hasChangedNothing(args: readonly string[], reply: Buffer): boolean {
+  const name = toLowerAscii(args[0]);
+  const text = reply.length > EMPTY_REPLIES[0].length ? '' : reply.latin1Slice();
+  if (text === ':0\r\n') return UNCHANGED_AT_ZERO.test(name);
+  const returnsOldValue =
+    name === 'getset' || (name === 'set' && args.slice(3).some((arg) => /^get$/i.test(arg)));
+  return EMPTY_REPLIES.includes(text) && !returnsOldValue && !SCRIPTS.test(name);
+}

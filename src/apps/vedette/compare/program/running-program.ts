@@ -1,0 +1,56 @@
+/** The user's program during one trial. It runs in a session of its own, so that its children end with it. */
+import { delay } from '../../../../base/platform/delay.js';
+import type { ChildProcess, Platform } from '../../../../base/platform/platform.js';
+import type { ProcessGuard } from '../../../topologies/process-guard.js';
+import { statusOfSignal } from '../../signals.js';
+
+const KEPT_OUTPUT_LENGTH = 2000;
+/** The time from SIGTERM to SIGKILL. */
+const STOP_LIMIT_MS = 5000;
+
+export class RunningProgram {
+  /** The end of its standard output and standard error. */
+  output = '';
+  /** The monotonic time at which it exited or was asked to; null before. */
+  endMs: number | null = null;
+  /** Null while it runs, and if it has died of the signals of {@link stop}. */
+  exitStatus: number | null = null;
+  private readonly child: ChildProcess | null;
+  private readonly exited = new AbortController();
+
+  constructor(
+    private readonly platform: Platform,
+    command: string,
+    environment: Readonly<Record<string, string>>,
+    guard: ProcessGuard,
+  ) {
+    const onOutput = (_source: string, text: string): void => {
+      this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
+    };
+    const options = { environment, detached: true, signalsGroup: true, onOutput, ...guard.options };
+    this.child = platform.processes.spawn('/bin/sh', ['-c', command], options, (error, { code, signal }) => {
+      if (error !== null) onOutput('stderr', error.message);
+      if (this.child !== null) guard.ended(this.child.pid);
+      const status = code ?? (signal === null ? 1 : statusOfSignal(signal));
+      const isStopped =
+        this.endMs !== null && [statusOfSignal('SIGTERM'), statusOfSignal('SIGKILL')].includes(status);
+      this.exitStatus = isStopped ? null : status;
+      this.endMs ??= platform.clock.monotonicMs();
+      this.exited.abort();
+    });
+  }
+
+  get hasExited(): boolean {
+    return this.exited.signal.aborted;
+  }
+
+  /** Resolves when it has exited. A process that has left its session may keep its output open, and is not waited for. */
+  async stop(): Promise<void> {
+    this.endMs ??= this.platform.clock.monotonicMs();
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      if (this.hasExited) return;
+      this.child?.kill(signal);
+      await delay(this.platform.timers, STOP_LIMIT_MS, this.exited.signal);
+    }
+  }
+}

@@ -1,0 +1,59 @@
+/** Keeps the logins of an imported configuration in the directory of `vedette up --dir`. The members' own files may have only hashes. */
+import * as v from 'valibot';
+import type { Disk } from '../../../base/platform/platform.js';
+import { LabError } from '../../topologies/errors.js';
+import type { Access } from '../../topologies/imported/access.js';
+import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
+
+const FILE = 'imported.json';
+const PRIVATE_MODE = 0o600;
+const optionalText = v.optional(v.string());
+const KEPT = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({
+    digest: v.string(),
+    access: v.object({
+      control: v.object({ username: optionalText, password: optionalText }),
+      passwords: v.object({ server: optionalText, sentinel: optionalText }),
+    }),
+  }),
+);
+
+/** For a new topology. @param name tells the topologies of one directory apart */
+export function keepImport(
+  disk: Disk,
+  directory: string,
+  name: string,
+  imported: ImportedConfiguration | null,
+): void {
+  const path = `${directory}/${name}-${FILE}`;
+  if (imported !== null) {
+    const { digest, access } = imported;
+    disk.replaceFileSync(path, Buffer.from(JSON.stringify({ digest, access })), PRIVATE_MODE);
+  } else if (disk.statusSync(path) !== null) disk.unlinkSync(path);
+}
+
+/**
+ * The logins of a topology that an earlier run left.
+ * @throws LabError OTHER_TOPOLOGY if it was started with other settings than the given ones; BAD_DIRECTORY
+ */
+export function keptAccess(
+  disk: Disk,
+  directory: string,
+  name: string,
+  given: ImportedConfiguration | null,
+): { readonly access?: Access } {
+  const path = `${directory}/${name}-${FILE}`;
+  const kept =
+    disk.statusSync(path) === null ? null : v.safeParse(KEPT, disk.readFileSync(path).toString('utf8'));
+  if (kept?.success === false) throw new LabError('BAD_DIRECTORY', `${path} is corrupt`);
+  if (given !== null && given.digest !== kept?.output.digest) {
+    throw new LabError(
+      'OTHER_TOPOLOGY',
+      `${directory}\nholds a topology that was started with another configuration.\n` +
+        'Omit the configuration files to reuse it, or choose another directory.',
+    );
+  }
+  return kept === null ? {} : { access: kept.output.access };
+}

@@ -1,0 +1,103 @@
+/** Gives a topology of `vedette up` its control, connects that to the observer, and serves it over HTTP. */
+import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { LinkFaults } from '../../topologies/control/link-faults.js';
+import { Timeline, type Fault } from '../../topologies/control/timeline.js';
+import { TopologyControl } from '../../topologies/control/topology-control.js';
+import type { FaultNetwork } from '../../topologies/fault-network.js';
+import type { Member } from '../../topologies/member.js';
+import { openControlSite, type ControlSite } from '../control/control-site.js';
+import type { Demonstration } from './demonstration.js';
+
+export interface ControlOptions {
+  readonly host: string;
+  /** 0 for a free one. */
+  readonly port: number;
+  /** Whether other machines can reach the members. */
+  readonly isExposed: boolean;
+  /** The topology is in a directory of the user, so nothing may delete its data. */
+  readonly keepsData: boolean;
+}
+
+export interface OpenControl extends ControlSite {
+  readonly control: TopologyControl;
+}
+
+/** @throws LabError PORT_IN_USE */
+export async function openControl(
+  platform: Platform,
+  demonstration: Demonstration,
+  options: ControlOptions,
+): Promise<OpenControl> {
+  const { topology, roles, observer } = demonstration;
+  const timeline = new Timeline(() => platform.clock.nowMs());
+  const links = linksOf(topology.network);
+  const control = new TopologyControl(platform, {
+    topology,
+    roles,
+    timeline,
+    links,
+    catchUp: () => observer.catchUp(),
+  });
+  await roles.noteMasters();
+  const site = await openControlSite(platform, options, {
+    control,
+    keepsData: options.keepsData,
+    variables: () => demonstration.environment(),
+  });
+  let isClosed = false;
+  // A reset ends all members, which is no fault.
+  const isReported = (): boolean => !isClosed && control.runningReset === null;
+  for (const member of topology.members) {
+    member.on('exit', ({ code, signal }, timeMs) => {
+      const how = signal === null ? `with status ${code}` : `by ${signal}`;
+      if (isReported()) observer.reportFault(member, 'exit', `process ended ${how}`, timeMs);
+    });
+    member.on('change', (change) =>
+      observer.reportFault(member, change, change === 'restarted' ? `process ${member.pid}` : ''),
+    );
+  }
+  observer.on('step', (step) => {
+    const sighting = observer.sightingOf(step);
+    if (sighting !== null) timeline.sighting(sighting);
+  });
+  reportLinkFaults(control, observer);
+  const close = (): void => {
+    isClosed = true;
+    site.close();
+  };
+  return { ...site, control, close };
+}
+
+function linksOf(network: FaultNetwork | undefined): LinkFaults | string {
+  if (network === undefined) return 'This topology has no relays. Start it with --link-faults';
+  if (network.canApplyFaults) return new LinkFaults(network);
+  return 'Link faults need an --announce-host that is an address of this machine';
+}
+
+function reportLinkFaults(control: TopologyControl, observer: LocalObserver): void {
+  const { members } = control.topology;
+  const faulted = new Set<Member>();
+  const report = (names: readonly string[], sign: 'cut' | 'link', detail: string): void => {
+    for (const member of members.filter(({ name }) => names.includes(name))) {
+      faulted.add(member);
+      observer.reportFault(member, sign, detail);
+    }
+  };
+  const onFault = (fault: Fault): void => {
+    if (fault.fault === 'partition') {
+      const { left, right } = fault;
+      if (members.every(({ name }) => left.includes(name) || right.includes(name)))
+        report(left, 'cut', 'is cut off from the other members');
+      else report(left, 'link', `is cut off from ${right.join(', ')}`);
+    } else if (fault.fault === 'slow') report([fault.member], 'link', `has a delay of ${fault.delayMs} ms`);
+    else if (fault.fault === 'drop-replies') report([fault.member], 'link', 'loses its replies');
+    else if (fault.fault === 'heal') {
+      for (const member of [...faulted].filter(({ name }) => !control.links.hasFault(name))) {
+        faulted.delete(member);
+        observer.reportFault(member, 'healed', 'is connected again');
+      }
+    }
+  };
+  control.on('fault', onFault).on('reset', () => faulted.clear());
+}
