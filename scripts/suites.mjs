@@ -71,6 +71,7 @@ export const PARTS = {
   tools: within(
     'integration',
     'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
+    'control-topologies compare-programs',
   ),
   guides: [
     'simulation/guide',
@@ -78,7 +79,7 @@ export const PARTS = {
       'integration',
       'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
       'production-guide sentinel-guide serve-guides service-guide tls-guide upgrade-guide',
-      'guides guards cluster-procedures durability-procedures',
+      'guides guards cluster-procedures durability-procedures own-application-guide',
     ),
   ],
   wine: ['integration/windows'],

@@ -150,6 +150,23 @@ describe('a sentinel topology', () => {
     await eventually(async () => String(await seenBy(topology.sentinels[0]!, master)) === 'slave');
   });
 
+  test('call() and waitForFailover() work while the clients are cut off with the master', async () => {
+    const master = await topology.master();
+    topology.partition([master, 'clients']);
+    // This needs a new connection during the partition.
+    await topology.sentinels[1]!.restart();
+    expect((await topology.waitForFailover()).name).not.toBe(master.name);
+    for (const member of topology.members) expect(await member.call('PING')).toBe('PONG');
+  });
+
+  test('switchover() replaces a healthy master', async () => {
+    const master = await topology.master();
+    expect((await topology.switchover()).name).not.toBe(master.name);
+    expect(topology.timeline()).toContainEqual(
+      expect.objectContaining({ fault: 'switchover', member: master.name }),
+    );
+  });
+
   test('commands to an unreachable member arrive after heal()', async () => {
     const [replica] = topology.servers.slice(1) as [TopologyMember];
     const redis = client(replica.ioredis());

@@ -96,6 +96,10 @@ describe('vedette up sentinel', () => {
     await terminal.shows(/server-2 .*paused/);
     terminal.press('p');
     await terminal.shows(/server-2 .*resumed/);
+    terminal.press('p');
+    await terminal.shows(/resumed[^]*paused/);
+    terminal.press('r');
+    await terminal.shows(/resumed[^]*resumed/);
     terminal.press('q');
     expect(await ended).toBe(0);
     expect(terminal.output).toMatch(/^Starting a master, 1 replica, 3 sentinels \.\.\.\n/);
@@ -284,6 +288,15 @@ describe('vedette discover', () => {
       configEpoch: 0,
       sentinel,
     });
+  });
+
+  test('takes an address or a list with commas, also without a flag', async () => {
+    const list = topology.sentinelAddresses.map(({ host, port }) => `${host}:${port}`);
+    for (const args of [[list[0]!], [list.join()], ['--sentinel', `127.0.0.1:1,${list.join()}`]]) {
+      const terminal = new ScriptedTerminal(false);
+      expect(await runVedette(platform, terminal, ['discover', ...args]), terminal.errors).toBe(0);
+      expect(terminal.output).toBe(`127.0.0.1:${topology.servers[0]!.address.port}\n`);
+    }
   });
 
   test('without a verified master it prints the reply of every sentinel and fails', async () => {

@@ -52,6 +52,16 @@ const PROGRAMS = {
     howToGet: 'apt-get install python3-redis',
     isInstalled: () => spawnSync('/usr/bin/python3', ['-c', 'import redis']).status === 0,
   },
+  pytest: {
+    name: 'pytest',
+    howToGet: 'apt-get install python3-pytest',
+    isInstalled: () => spawnSync('/usr/bin/python3', ['-c', 'import pytest']).status === 0,
+  },
+  java: {
+    name: 'a JDK',
+    howToGet: 'apt-get install default-jdk-headless',
+    isInstalled: () => isOnPath('javac'),
+  },
   'redis-rb': {
     name: 'redis-rb',
     howToGet: 'apt-get install ruby-redis',

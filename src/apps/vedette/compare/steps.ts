@@ -37,10 +37,10 @@ const ENDS: Readonly<Record<Mode, Readonly<Record<BudgetStep['step'], Phase>>>> 
 
 /**
  * For each column with a budget and a failover: a row with the total, then a row for each step. Empty when no failover
- * is expected, and in a comparison of the modes, which take the same steps.
+ * is expected, in a comparison of the modes, which take the same steps, and with the user's program, of which nothing is expected.
  */
-export function stepsOf({ columns }: CompareResults): TableRow[] {
-  if (comparesDurability({ columns })) return [];
+export function stepsOf({ columns, settings }: CompareResults): TableRow[] {
+  if (comparesDurability({ columns }) || settings.command !== undefined) return [];
   return columns.flatMap((column) => {
     const trials = column.trials
       .map((trial) => endsOf(column, trial))

@@ -116,7 +116,7 @@ function failoverOf(column: ColumnResults, settings: RunSettings): string[] {
   const window = spreadOf(column, ({ windowMs }) => windowMs);
   if (window === null) return sentences;
   const beyond =
-    fault === 'manual' || skipsTimeout(fault, column)
+    fault === 'manual' || skipsTimeout(fault, column) || window.median < downAfterMs
       ? ''
       : `, ${formatMs(window.median - downAfterMs)} ms beyond the timeout`;
   sentences.push(

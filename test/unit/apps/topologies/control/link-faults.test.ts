@@ -43,3 +43,12 @@ it('each change is applied to the network, and heal() ends all faults', () => {
     false,
   ]);
 });
+
+it('healing one party leaves the faults of the others', () => {
+  const { faults } = withRules();
+  faults.partition(['a'], ['b', 'c']);
+  faults.partition(['b'], ['a', 'c']);
+  faults.healParty('a');
+  expect([faults.hasFault('a'), faults.hasFault('b')]).toEqual([false, true]);
+  expect([faults.isCut('a', 'c'), faults.isCut('a', 'b')]).toEqual([false, true]);
+});

@@ -17,12 +17,22 @@ const example: TrialResult = analyse(observationOf('sentinel'));
 function resultsWith(
   sentinelMs: readonly (number | null)[],
   clusterMs: readonly (number | null)[],
-  changes: Partial<TrialResult> = {},
+  ofSentinel: Partial<TrialResult['writes']> = {},
+  ofCluster: Partial<TrialResult['writes']> = {},
 ): CompareResults {
-  const trials = (times: readonly (number | null)[]): TrialResult[] =>
-    times.map((windowMs) => ({ ...example, ...changes, windowMs }));
-  return resultsOf([columnOf('sentinel', trials(sentinelMs)), columnOf('cluster', trials(clusterMs))]);
+  const trials = (
+    times: readonly (number | null)[],
+    changes: Partial<TrialResult['writes']>,
+  ): TrialResult[] =>
+    times.map((windowMs) => ({ ...example, writes: { ...example.writes, ...changes }, windowMs }));
+  return resultsOf([
+    columnOf('sentinel', trials(sentinelMs, ofSentinel)),
+    columnOf('cluster', trials(clusterMs, ofCluster)),
+  ]);
 }
+
+const SHORT = [1100, 1114, 1130];
+const LONG = [1700, 1756, 1800];
 
 /** Replaces no-break spaces by normal ones. */
 function headline(results: CompareResults): string {
@@ -30,9 +40,10 @@ function headline(results: CompareResults): string {
 }
 
 describe('the headline', () => {
-  test('names the winner and its lead', () => {
-    expect(headline(resultsWith([1100, 1114, 1130], [1700, 1756, 1800]))).toBe(
-      'Sentinel won by 0.65 s. Time without writes: Sentinel 1.11 s, Cluster 1.76 s (medians of 3 trials).',
+  test('names the winner and its lead, and the three figures of each column', () => {
+    expect(headline(resultsWith(SHORT, LONG, {}, { failed: 174 }))).toBe(
+      'Sentinel won by 0.65 s. Sentinel: a pause of 1.11 s, 330 failed operations, 0 lost writes. ' +
+        'Cluster: a pause of 1.76 s, 522 failed operations, 0 lost writes (median pauses and total counts of 3 trials).',
     );
   });
 
@@ -40,14 +51,13 @@ describe('the headline', () => {
     const { columns, ...rest } = resultsWith([1100, 1110, 1130], [1700, 1750, 1800]);
     const stock = { ...columns[0]!, engine: 'stock' as const, trials: columns[1]!.trials };
     expect(headline({ ...rest, columns: [stock, columns[0]!] })).toMatch(
-      /^Sentinel vedette won by 0\.64 s\. .* Sentinel vedette 1\.11 s, Sentinel stock 1\.75 s/,
+      /^Sentinel vedette won by 0\.64 s\. Sentinel vedette: a pause of 1\.11 s.* Sentinel stock: a pause of 1\.75 s/,
     );
   });
 
   test('names no winner when the difference is within the spread of the trials', () => {
-    expect(headline(resultsWith([1100, 1200, 1900], [1700, 1750, 1800]))).toBe(
-      'No clear winner: the difference between Sentinel and Cluster is within the spread of their trials. ' +
-        'Time without writes: Sentinel 1.20 s, Cluster 1.75 s (medians of 3 trials).',
+    expect(headline(resultsWith([1100, 1200, 1900], [1700, 1750, 1800]))).toMatch(
+      /^No clear winner: the difference between Sentinel and Cluster is within the spread of their trials\. /,
     );
     expect(headline(resultsWith([1100, 1100, 1100], [1100, 1100, 1100]))).toMatch(/^No clear winner/);
   });
@@ -59,24 +69,31 @@ describe('the headline', () => {
   });
 
   test('names no winner after one or two trials', () => {
-    expect(headline(exampleResults())).toBe(
-      'Too few trials to name a winner. Time without writes: Sentinel 1.11 s, Cluster 1.75 s (medians of 2 trials).',
-    );
+    expect(headline(exampleResults())).toMatch(/^Too few trials to name a winner\. .* of 2 trials\)\.$/);
   });
 
   test('treats a trial without recovery as the longest one', () => {
-    expect(headline(resultsWith([null, null, 1000], [1700, 1750, 1800]))).toMatch(
-      /^No clear winner: .* Cluster 1\.75 s, Sentinel forever/,
+    expect(headline(resultsWith([null, null, 1000], LONG))).toMatch(
+      /^No clear winner: .* Cluster: a pause of 1\.76 s.* Sentinel: writes never resumed/,
     );
-    expect(headline(resultsWith([null, null, null], [1700, 1750, 1800]))).toMatch(/^Cluster won\. /);
-    expect(headline(resultsWith([null], [null]))).toBe('Writes never resumed.');
+    expect(headline(resultsWith([null, null, null], LONG))).toMatch(/^Cluster won\. /);
+    expect(headline(resultsWith([null], [null]))).toMatch(/^Writes never resumed\. /);
   });
 
-  test('names the disadvantages of the winner', () => {
-    const writes = { ...example.writes, lost: 4 };
-    expect(headline(resultsWith([1100, 1110, 1130], [1700, 1750, 1800], { writes }))).toMatch(
-      / But it lost 12 acknowledged writes\.$/,
+  test('names no winner if the faster column has failed more operations', () => {
+    expect(headline(resultsWith(SHORT, LONG, { failed: 500 }))).toMatch(
+      /^No winner: Sentinel had a shorter pause than Cluster, but had more failed operations\. /,
     );
+  });
+
+  test('does not list a column first that has lost more writes', () => {
+    expect(headline(resultsWith(SHORT, LONG, { lost: 4 }))).toMatch(
+      /^No winner: Cluster lost fewer writes than Sentinel, but had a longer pause\. Cluster: .* 12 lost writes/,
+    );
+  });
+
+  test('names a column that loses less and is no worse otherwise', () => {
+    expect(headline(resultsWith(SHORT, SHORT, { lost: 4 }))).toMatch(/^Cluster won\. /);
   });
 });
 
@@ -87,7 +104,10 @@ test('a card shows the version, the compatible release of Redis and the lost wri
     program: 'vedette 0.1.0 (Redis 7.2.6)',
     figure: '1110 ms',
     caption: 'without writes (worst 1110 ms)',
-    remarks: [{ text: '3 of 580 acknowledged writes lost', isBad: true }],
+    remarks: [
+      { text: '3 of 580 acknowledged writes lost', isBad: true },
+      { text: '220 failed operations', isBad: false },
+    ],
   });
   expect(cluster!.title).toBe('cluster vedette');
 });

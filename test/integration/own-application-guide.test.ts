@@ -1,0 +1,68 @@
+/** Runs the programs and the commands of the guide as they are written. */
+import { symlinkSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { runProgram } from '../support/controlled-topology.js';
+import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
+import { needs } from '../support/programs.js';
+
+needs('posix', 'loopback-addresses', 'redis-py');
+
+const PAGE = 'docs/own-application.md';
+const LONG = { timeout: 400_000 };
+const project = new GuideProject();
+afterAll(() => project.remove());
+
+const FILES = {
+  'app.py': 'application',
+  'conftest.py': 'fixture',
+  'test_orders.py': 'pytest',
+  'FailoverTest.java': 'java',
+};
+for (const [file, example] of Object.entries(FILES))
+  project.write(file, codeBlocks(PAGE).find(({ name }) => name === example)!.text);
+project.write('redis.conf', 'requirepass secret\nmasterauth secret\n');
+project.write(
+  'sentinel.conf',
+  'sentinel monitor shop 192.0.2.1 6379 2\nsentinel auth-pass shop secret\nsentinel down-after-milliseconds shop 2000\n',
+);
+// Debian's packages are for this Python, which may not be the first one on the path.
+symlinkSync('/usr/bin/python3', join(project.directory, 'python3'));
+
+async function run(section: string): Promise<string> {
+  const env = project.environment();
+  const [command] = shellBlocks(`${PAGE}#${section}`);
+  const PATH = [project.directory, env.PATH].join(delimiter);
+  const { status, output, errors } = await runProgram(
+    'sh',
+    ['-ec', command],
+    { ...env, PATH },
+    project.directory,
+  );
+  expect(status, output + errors).toBe(0);
+  return output;
+}
+
+test('the program is measured within its limits', LONG, async () => {
+  expect(await run('measure-your-program')).toMatch(/Sentinel: a pause of [\d.]+ s/);
+});
+
+test('the program is measured with its configuration', LONG, async () => {
+  expect(await run('bring-your-configuration')).toMatch(
+    /cluster-node-timeout\s+2000[^]*Sentinel: a pause of/,
+  );
+});
+
+test('a shell applies a partition', LONG, async () => {
+  expect(await run('apply-faults-from-a-shell')).toMatch(/control +partition[^]*promoted[^]*control +heal/);
+});
+
+test('each test of pytest has a whole topology', LONG, async () => {
+  needs('pytest');
+  expect(await run('with-pytest')).toContain('3 passed');
+});
+
+test('the same works in Java', LONG, async () => {
+  needs('java');
+  expect((await run('with-java')).match(/the order survived/g)).toHaveLength(3);
+});

@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest';
+import { CommandFacts } from '../../../../../../src/apps/vedette/compare/program/command-facts.js';
+import { ConnectionTap } from '../../../../../../src/apps/vedette/compare/program/connection-tap.js';
+import { Traffic } from '../../../../../../src/apps/vedette/compare/program/traffic.js';
+
+const FACTS = new CommandFacts([
+  ['set', -3, ['write'], 1],
+  ['sadd', -3, ['write'], 1],
+  ['flushall', -1, ['write'], 0],
+  ['get', 2, ['readonly'], 1],
+  ['eval', -3, ['noscript'], 0],
+  ['xgroup', -2, [], 0, 0, 0, [], [], [], [['xgroup|create', -5, ['write'], 2]]],
+]);
+
+function encoded(...lines: string[]): string {
+  const bulk = (word: string): string => `$${word.length}\r\n${word}\r\n`;
+  return lines.map((line) => `*${line.split(' ').length}\r\n${line.split(' ').map(bulk).join('')}`).join('');
+}
+
+const marker = (number: number, shard = 0): string => `SETBIT vedette:acknowledged:${shard} ${number} 1`;
+
+/** A key that ends with 1 is in the second shard. @param chunkBytes the size of the pieces in which data arrive */
+function connection(shard: number | null = 0, chunkBytes = Infinity) {
+  const traffic = new Traffic({
+    facts: FACTS,
+    shardCount: 2,
+    shardOf: (key) => Number(key.endsWith('1')),
+    nowMs: () => 0,
+  });
+  const tap = new ConnectionTap(traffic, { shard, server: () => 'server' });
+  const through = (pass: (bytes: Buffer) => Buffer) => (text: string) => {
+    let passed = '';
+    for (let at = 0; at < text.length; at += chunkBytes)
+      passed += pass(Buffer.from(text.slice(at, at + chunkBytes), 'latin1')).latin1Slice();
+    return passed;
+  };
+  const outcomes = (): string[] =>
+    traffic.operations.map(
+      ({ kind, outcome }) => `${kind} ${outcome.kind === 'failed' ? outcome.error : 'ok'}`,
+    );
+  const send = through((bytes) => tap.fromClient(bytes));
+  return { traffic, tap, outcomes, send, reply: through((bytes) => tap.toClient(bytes)) };
+}
+
+test.each([1, 2, 7, Infinity])(
+  'in pieces of %d bytes, the program gets exactly its own replies',
+  (chunkBytes) => {
+    const { send, reply, outcomes, traffic } = connection(0, chunkBytes);
+    expect(send(`${encoded('SET a long-value', 'GET a', 'PING')}\r\nSET b 2\r\n`)).toBe(
+      `${encoded('SET a long-value', marker(0), 'GET a', 'PING')}\r\nSET b 2\r\n${encoded(marker(1))}`,
+    );
+    const push = '>2\r\n+invalidate\r\n_\r\n';
+    expect(reply(`+OK\r\n${push}:0\r\n$2\r\n:0\r\n+PONG\r\n-READONLY no\r\n-READONLY no\r\n`)).toBe(
+      `+OK\r\n${push}$2\r\n:0\r\n+PONG\r\n-READONLY no\r\n`,
+    );
+    expect(outcomes()).toEqual(['write ok', 'read ok', 'write READONLY']);
+    expect([...traffic.errorReplies]).toEqual([['READONLY', 1]]);
+    expect(traffic.writes.map(({ mayBeLost, isMarked }) => mayBeLost && isMarked)).toEqual([true, false]);
+  },
+);
+
+test('a transaction is one write, with its marker behind EXEC', () => {
+  const { send, reply, outcomes } = connection();
+  const commands = ['MULTI', 'SET a 1', 'DISCARD', 'MULTI', 'GET a', 'SET a 1', 'SET b 1', 'EXEC'];
+  expect(send(encoded(...commands))).toBe(encoded(...commands, marker(0)));
+  reply(`${'+OK\r\n'.repeat(7)}*1\r\n+OK\r\n:0\r\n`);
+  expect(outcomes()).toEqual(['write ok']);
+});
+
+test('behind a proxy the marker goes to the shard of the key', () => {
+  const { send } = connection(null);
+  expect(send(encoded('SET a1 x', 'EVAL script 1 a0', 'XGROUP CREATE s1 g 0', 'FLUSHALL'))).toBe(
+    encoded(
+      'SET a1 x',
+      marker(0, 1),
+      'EVAL script 1 a0',
+      marker(1),
+      'XGROUP CREATE s1 g 0',
+      marker(2, 1),
+      'FLUSHALL',
+    ),
+  );
+});
+
+test('a write that changed nothing, or that the program has flushed, cannot be lost', () => {
+  const { send, reply, traffic } = connection();
+  send(encoded('SET a 1', 'FLUSHALL', 'SET a 1 NX', 'SADD s 1', 'SET a 1 GET', 'SADD s 2'));
+  reply(['+OK', '+OK', '$-1', ':0', '$-1', ':1'].map((line) => `${line}\r\n:0\r\n`).join(''));
+  expect(traffic.writes.map(({ mayBeLost }) => mayBeLost)).toEqual([false, false, false, false, true, true]);
+});
+
+test('a redirection is an error reply but no failure, and a command without a reply is a failure', () => {
+  const { send, reply, tap, outcomes, traffic } = connection();
+  send(encoded('GET a', 'SET a 1', 'PING'));
+  reply('-MOVED 1 127.0.0.1:7000\r\n');
+  tap.close();
+  reply('+OK\r\n:0\r\n');
+  expect(outcomes()).toEqual(['write NO_REPLY']);
+  expect([...traffic.errorReplies.keys()]).toEqual(['MOVED']);
+});
+
+test.each(['SUBSCRIBE a b', 'CLIENT REPLY OFF'])(
+  'after %s writes get no marker, and are counted',
+  (command) => {
+    const { send, reply, traffic } = connection();
+    expect(send(encoded('SET a 1', command, 'SET a 2'))).toBe(
+      encoded('SET a 1', marker(0), command, 'SET a 2'),
+    );
+    expect(reply('+OK\r\n:0\r\n:1\r\n:2\r\n')).toBe('+OK\r\n:1\r\n:2\r\n');
+    expect(traffic.unobservedWrites).toBe(1);
+  },
+);
+
+test('bytes that are no command reach the server, which refuses them', () => {
+  const { send } = connection(0, 3);
+  expect(send('*2\r\n$3\r\nGET\r\n+key\r\nmore')).toBe('*2\r\n$3\r\nGET\r\n+key\r\nmore');
+});
