@@ -141,10 +141,11 @@ test('a delay and lost replies are in effect when their requests return', async 
   await master.call('PING');
   expect(performance.now() - startMs).toBeGreaterThan(190);
   await topology.call('heal');
-  const replica = await connect((await topology.call('topology')).members[1].address);
+  const { address } = (await topology.call('topology')).members[1];
+  const replica = await connect(address);
   const name = (await topology.call('drop-replies', { target: 'replica' })).members[0].name;
   const unanswered = replica.call('CONFIG', 'SET', 'maxmemory', '1gb').catch(() => 'reset');
-  const direct = await connect(`127.0.1.2:${replica.address.port}`);
+  const direct = await connect(address.replace('127.0.0.1', '127.0.1.2'));
   await expect.poll(() => direct.call('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', String(2 ** 30)]);
   await topology.call('heal');
   expect([name, await unanswered]).toEqual(['server-2', 'reset']);

@@ -24,6 +24,9 @@ import { LabError } from './errors.js';
 export type { LinkRule, Party } from '../../base/platform/embedded/index.js';
 
 export const RELAY_HOST = '127.0.0.1';
+/** The beginnings of the addresses of members and of clients. */
+export const MEMBER_NETWORK = '127.0.1.';
+const CLIENT_NETWORK = '127.0.2.';
 
 /** Makes a topology reachable from other machines. */
 export interface Exposure {
@@ -98,12 +101,12 @@ export class FaultNetwork {
 
   /** The address on which a member listens, and from which it connects. */
   hostOfMember(name: Party): string {
-    return this.addressFor(name, '127.0.1');
+    return this.addressFor(name, MEMBER_NETWORK);
   }
 
   /** The source address for clients on that side of a partition. */
   hostOfClients(side: Party): string {
-    return this.addressFor(side, '127.0.2');
+    return this.addressFor(side, CLIENT_NETWORK);
   }
 
   /** The address from which a member connects; null for any. */
@@ -196,8 +199,8 @@ export class FaultNetwork {
 
   private addressFor(party: Party, network: string): string {
     for (const [address, known] of this.parties) if (known === party) return address;
-    const taken = [...this.parties.keys()].filter((address) => address.startsWith(`${network}.`)).length;
-    const address = `${network}.${taken + 1}`;
+    const taken = [...this.parties.keys()].filter((address) => address.startsWith(network)).length;
+    const address = `${network}${taken + 1}`;
     this.parties.set(address, party);
     return address;
   }
@@ -285,9 +288,7 @@ class Pipe {
 
   /** @param bytes null for the end */
   push(bytes: Buffer | null): void {
-    const { platform } = this.network;
-    const currentRule = this.rule;
-    const dueMs = platform.clock.monotonicMs() + currentRule.delayMs(this.from, this.to);
+    const dueMs = this.network.platform.clock.monotonicMs() + this.rule.delayMs(this.from, this.to);
     this.lastDueMs = Math.max(this.lastDueMs, dueMs);
     // The platform's buffer is valid during the call only.
     this.queue.push({ bytes: bytes === null ? null : Buffer.from(bytes), dueMs: this.lastDueMs });

@@ -223,7 +223,7 @@ export class SentinelTopology extends Topology {
     const place = this.placeOf(`server-${index + 1}`, port);
     const count = ports.servers.length;
     const master = port === ports.master ? null : { host: this.host, port: ports.master };
-    const network = this.networkDirectives(place.name, 'replica-announce-ip');
+    const network = this.networkDirectives(place.name, ['replica-announce-ip'], kept?.servers[index]!.lines);
     const configuration =
       kept === undefined
         ? serverConfiguration({
@@ -238,7 +238,6 @@ export class SentinelTopology extends Topology {
           })
         : resumedConfiguration(kept.servers[index]!.lines, place.directory, {
             ...place.listening,
-            bind: place.address.host,
             ...network,
             appendonly: 'yes',
             slaveof: null,
@@ -257,7 +256,11 @@ export class SentinelTopology extends Topology {
     const { options } = this;
     const { kept, downAfterMs } = options;
     const place = this.placeOf(`sentinel-${index + 1}`, port, 'sentinel');
-    const network = this.networkDirectives(place.name, 'sentinel announce-ip');
+    const network = this.networkDirectives(
+      place.name,
+      ['sentinel announce-ip'],
+      kept?.sentinels[index]!.lines,
+    );
     const downAfter = `sentinel down-after-milliseconds ${this.masterName}`;
     const engine = enginesOf(options.sentinels)[index]!;
     const isFast = options.isFast === true && engine === 'vedette';
@@ -281,7 +284,6 @@ export class SentinelTopology extends Topology {
           })
         : resumedConfiguration(kept.sentinels[index]!.lines, place.directory, {
             ...place.listening,
-            bind: place.address.host,
             ...network,
             ...(downAfterMs === undefined ? {} : { [downAfter]: String(downAfterMs) }),
             ...fast,

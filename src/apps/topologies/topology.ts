@@ -11,8 +11,9 @@ import { credentialsFromText, type Credentials } from '../../client/credentials.
 import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { LabError } from './errors.js';
-import { RELAY_HOST, type FaultNetwork } from './fault-network.js';
+import { MEMBER_NETWORK, RELAY_HOST, type FaultNetwork } from './fault-network.js';
 import type { Access } from './imported/access.js';
+import { valueOf } from './kept-configuration.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
 import { isPortFree, LAST_PORT } from './ports/ports.js';
@@ -204,15 +205,22 @@ export abstract class Topology {
   protected abstract openRelays(): Promise<void>;
 
   /**
-   * The lines that the network between the members needs in a member's configuration: values by the words before them. Without a
-   * network they are null, which removes those of an earlier run.
+   * The lines that the network between the members needs in a member's configuration: values by the words before them.
    * @param announcing the directives for the announced host
+   * @param keptLines the configuration from an earlier run. If that had a network and this run has none, null removes its lines.
    */
-  protected networkDirectives(name: string, ...announcing: readonly string[]): Record<string, string | null> {
+  protected networkDirectives(
+    name: string,
+    announcing: readonly string[] = [],
+    keptLines?: readonly string[],
+  ): Record<string, string | null> {
     const { network } = this.common;
+    const hadNetwork = valueOf(keptLines ?? [], 'bind')?.includes(MEMBER_NETWORK) === true;
+    if (network === undefined && !hadNetwork) return {};
     return {
+      ...(keptLines === undefined ? {} : { bind: network?.hostOfMember(name) ?? HOST }),
       'bind-source-addr': network?.sourceOfMember(name) ?? null,
-      ...(network === undefined ? {} : { 'protected-mode': 'no' }),
+      'protected-mode': network === undefined ? null : 'no',
       ...Object.fromEntries(announcing.map((words) => [words, network?.announcedHost ?? null])),
     };
   }

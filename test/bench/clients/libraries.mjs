@@ -9,17 +9,19 @@ const ROOT = join(HERE, '../../..');
 export const GLIDE = '@valkey/valkey-glide';
 
 const output = (program, ...args) => execFileSync(program, args, { encoding: 'utf8' }).trim();
-const debianVersion = (name) => /^[\d.]+/.exec(output('dpkg-query', '-W', '-f', '${Version}', name))[0];
+const debianVersion = (name) => /^(?:\d+:)?([\d.]+)/.exec(output('dpkg-query', '-W', '-f', '${Version}', name))[1];
 
 const IOREDIS = {
-  sentinel: { failoverDetector: true },
+  sentinel: { socketTimeout: 1000 },
   cluster: { maxRedirections: 100, redisOptions: { socketTimeout: 1000 } },
   proxy: null,
 };
-const NODE_REDIS = {
-  sentinel: { nodeClientOptions: { pingInterval: 500, socket: { socketTimeout: 1000 } } },
-  cluster: { defaults: { pingInterval: 500, socket: { socketTimeout: 1000, reconnectStrategy: 100 } } },
-  proxy: null,
+const NODE_REDIS_TIMEOUTS = {
+  defaults: { pingInterval: 500, socket: { socketTimeout: 1000, reconnectStrategy: 100 } },
+};
+const GLIDE_SETTINGS = {
+  cluster: { requestTimeout: 5000, periodicChecks: { duration_in_sec: 1 } },
+  proxy: { requestTimeout: 10_000 },
 };
 
 /**
@@ -47,14 +49,13 @@ export function librariesIn(directory) {
   return [
     node('ioredis', 'ioredis', IOREDIS),
     node('iovalkey', 'iovalkey', IOREDIS),
-    node('node-redis', 'redis', NODE_REDIS),
-    node('node-redis', 'redis-6', NODE_REDIS),
-    node(
-      'Valkey GLIDE',
-      GLIDE,
-      { cluster: { requestTimeout: 5000 }, proxy: { requestTimeout: 10_000 } },
-      directory,
-    ),
+    node('node-redis', 'redis', { sentinel: null, cluster: NODE_REDIS_TIMEOUTS, proxy: null }),
+    node('node-redis', 'redis-6', {
+      sentinel: null,
+      cluster: { topologyRefreshOnReconnectionAttemptStrategy: 100, ...NODE_REDIS_TIMEOUTS },
+      proxy: null,
+    }),
+    node('Valkey GLIDE', GLIDE, GLIDE_SETTINGS, directory),
     debian('redis-py', 'python3-redis', `/usr/bin/python3 "${join(HERE, 'client.py')}"`, {
       sentinel: python,
       cluster: python,

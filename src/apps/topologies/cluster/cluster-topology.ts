@@ -192,7 +192,11 @@ export class ClusterTopology extends Topology {
     const { password, serverDirectives, kept, nodeTimeoutMs, isDurable, isFast } = this.options;
     const fast = isFast === true && engine === 'vedette' ? FAST_SETTINGS : {};
     const place = this.placeOf(`node-${index + 1}`, port);
-    const network = this.networkDirectives(place.name, 'cluster-announce-ip', 'replica-announce-ip');
+    const network = this.networkDirectives(
+      place.name,
+      ['cluster-announce-ip', 'replica-announce-ip'],
+      kept?.nodes[index]!.lines,
+    );
     const groupSize = smallestGroupOf(this.options);
     const configuration =
       kept === undefined
@@ -211,7 +215,6 @@ export class ClusterTopology extends Topology {
           })
         : resumedConfiguration(kept.nodes[index]!.lines, place.directory, {
             ...place.listening,
-            bind: place.address.host,
             ...network,
             appendonly: 'yes',
             ...fast,

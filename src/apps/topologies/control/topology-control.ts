@@ -190,7 +190,9 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
       if (this.hasLinks) this.links.heal();
       await topology.startAnew();
     }
-    await this.parts.catchUp?.();
+    const { catchUp } = this.parts;
+    // The observer's first query may still have met the members that were ending.
+    if (catchUp !== undefined) await this.wait(undefined, () => catchUp().then(() => null));
     await this.roles.noteMasters();
     this.timeline.clear();
     this.emit('reset');

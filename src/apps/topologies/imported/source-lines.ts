@@ -36,7 +36,7 @@ export function readSourceFile(disk: Disk, path: string): SourceFile {
       if ((name !== 'include' && name !== 'aclfile') || value === '') continue;
       const named = textFromBytes(value);
       const found = filesNamed(disk, named, dirname(disk.absolutePath(path)), openFiles);
-      if (found.length === 0 && !hasGlobCharacters(named)) missing.push(named);
+      if (found.length === 0) missing.push(named);
       for (const each of found) {
         if (openFiles.includes(each)) throw badLine(line, `${each} includes itself`);
         read(each, [...openFiles, each], name === 'aclfile');

@@ -3,7 +3,13 @@ import { interfaceAddresses } from '../../../base/platform/node/machine.js';
 import { addressFamily, isLoopbackHost } from '../../../base/platform/numeric-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
-import { canRelay, FaultNetwork, RELAY_HOST, type Exposure } from '../../topologies/fault-network.js';
+import {
+  canRelay,
+  FaultNetwork,
+  MEMBER_NETWORK,
+  RELAY_HOST,
+  type Exposure,
+} from '../../topologies/fault-network.js';
 
 export interface RelayFlags {
   readonly linkFaults?: true;
@@ -52,7 +58,9 @@ async function exposureFor(platform: Platform, { bind, announceHost, dir }: Rela
   const bound = bind === undefined ? announcedHost : await numericHost(platform, bind, '--bind');
   if (announcedHost === ALL_ADDRESSES)
     throw new RangeError('--announce-host must be an address that clients can reach');
-  if (bound !== ALL_ADDRESSES && bound !== RELAY_HOST && !own.includes(bound)) {
+  if (bound.startsWith(MEMBER_NETWORK))
+    throw new RangeError(`The members themselves listen on ${MEMBER_NETWORK}x`);
+  if (bound !== ALL_ADDRESSES && !isLoopbackHost(bound) && !own.includes(bound)) {
     const advice = bind === undefined ? `. Behind a NAT, add --bind ${ALL_ADDRESSES}` : '';
     throw new RangeError(`${bound} is not an address of this machine${advice}`);
   }

@@ -8,6 +8,18 @@ const KEPT_OUTPUT_LENGTH = 2000;
 /** The time from SIGTERM to SIGKILL. */
 const STOP_LIMIT_MS = 5000;
 
+/**
+ * Runs its argument. A shell that SIGTERM ended would hide the program's status, and leave it running. So both shells wait, and
+ * the outer one then ends what the command has left in the background.
+ */
+const WRAPPER = `
+trap : TERM
+/bin/sh -c "trap exit TERM
+$1"
+status=$?
+kill -s TERM -- -$$ 2> /dev/null
+exit $status`;
+
 export class RunningProgram {
   /** The end of its standard output and standard error. */
   output = '';
@@ -28,16 +40,21 @@ export class RunningProgram {
       this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
     };
     const options = { environment, detached: true, signalsGroup: true, onOutput, ...guard.options };
-    this.child = platform.processes.spawn('/bin/sh', ['-c', command], options, (error, { code, signal }) => {
-      if (error !== null) onOutput('stderr', error.message);
-      if (this.child !== null) guard.ended(this.child.pid);
-      const status = code ?? (signal === null ? 1 : statusOfSignal(signal));
-      const isStopped =
-        this.endMs !== null && [statusOfSignal('SIGTERM'), statusOfSignal('SIGKILL')].includes(status);
-      this.exitStatus = isStopped ? null : status;
-      this.endMs ??= platform.clock.monotonicMs();
-      this.exited.abort();
-    });
+    this.child = platform.processes.spawn(
+      '/bin/sh',
+      ['-c', WRAPPER, 'sh', command],
+      options,
+      (error, { code, signal }) => {
+        if (error !== null) onOutput('stderr', error.message);
+        if (this.child !== null) guard.ended(this.child.pid);
+        const status = code ?? (signal === null ? 1 : statusOfSignal(signal));
+        const isStopped =
+          this.endMs !== null && [statusOfSignal('SIGTERM'), statusOfSignal('SIGKILL')].includes(status);
+        this.exitStatus = isStopped ? null : status;
+        this.endMs ??= platform.clock.monotonicMs();
+        this.exited.abort();
+      },
+    );
   }
 
   get hasExited(): boolean {
