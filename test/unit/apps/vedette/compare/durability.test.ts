@@ -43,12 +43,13 @@ describe('vedette compare --durable', () => {
   });
 
   test('begins with what each mode lost', () => {
-    expect(headlineOf(results).replaceAll('\u00a0', ' ')).toBe(
+    const headline = headlineOf(results).replaceAll('\u00a0', ' ');
+    expect(headline).toContain(
       'Durable mode lost no acknowledged write and had no stale read; ' +
         'plain mode lost 6 acknowledged writes and had 2 stale reads. ' +
-        'Time without writes: Sentinel plain 1.11 s, Sentinel durable 1.11 s, Cluster plain 1.75 s, ' +
-        'Cluster durable 1.75 s (medians of 1 to 2 trials).',
+        'Sentinel durable: a pause of 1.11 s, 110 failed operations, 0 lost writes. Cluster durable: ',
     );
+    expect(headline).toMatch(/Sentinel plain: .* Cluster plain: .* of 1 to 2 trials\)\.$/);
     expect(safetyOf(exampleResults())).toBeNull();
   });
 
@@ -76,6 +77,7 @@ describe('vedette compare --durable', () => {
     expect(page).toContain('<th scope="row">stale reads</th><td>1</td><td>0</td><td>1</td><td>0</td>');
     expect(cardsOf(results)[1]!.remarks).toEqual([
       { text: 'no acknowledged write lost', isBad: false },
+      { text: '110 failed operations', isBad: false },
       { text: 'no stale read', isBad: false },
       { text: '14000 writes per second without a fault', isBad: false },
     ]);

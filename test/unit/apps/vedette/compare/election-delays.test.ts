@@ -56,7 +56,7 @@ test('the budget of the fast cluster begins at the timeout', () => {
 
 test('the headline tells the two clusters apart', () => {
   expect(headlineOf(resultsOf([...standard, fast]))).toMatch(
-    /Fast cluster 1\.04\ss, Sentinel 1\.11\ss, Cluster 1\.75\ss/,
+    /Fast cluster: a pause of 1\.04\ss.* Sentinel: a pause of 1\.11\ss.* Cluster: a pause of 1\.75\ss/,
   );
 });
 

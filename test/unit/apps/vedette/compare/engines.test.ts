@@ -104,5 +104,5 @@ test('a report tells several stock engines apart, also when it is read from its 
   const written = resultsOf(engines.map((engine) => ({ ...column, ...identityOf(engine) })));
   const results = parseResults(JSON.stringify(resultsFileOf(written)));
   expect(headingsOf(results)).toEqual(['sentinel\nstock\nRedis 8.8.0', 'sentinel\nstock\nValkey 9.1.0']);
-  expect(headlineOf(results)).toMatch(/Sentinel Redis 8\.8\.0 .* Sentinel Valkey 9\.1\.0 /);
+  expect(headlineOf(results)).toMatch(/Sentinel Redis 8\.8\.0: .* Sentinel Valkey 9\.1\.0: /);
 });
