@@ -113,7 +113,7 @@ export class ServedTopology extends Topology {
     return addressOf(this.nameOf(member), 'clients');
   }
 
-  /** A proxy refuses to follow another group at the same addresses, so it starts anew too. */
+  /** The members form a new group, so the proxy starts anew too and keeps nothing of the former one. */
   override async startAnew(): Promise<void> {
     await this.proxy?.close();
     this.proxy = null;
