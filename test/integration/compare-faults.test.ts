@@ -1,6 +1,6 @@
 /** `vedette compare` with its other faults and engines. */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
@@ -128,3 +128,23 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     expect(said).toMatch(/an\s+election\s+had\s+no\s+winner/);
   });
 });
+
+test(
+  "the built-in clients log in with the user's files, whose timeouts a flag overrides",
+  { timeout: 2 * TRIALS_LIMIT_MS },
+  async () => {
+    const [config, sentinelConfig] = [join(directory, 'redis.conf'), join(directory, 'sentinel.conf')];
+    writeFileSync(config, 'user default off\ncluster-enabled yes\n');
+    writeFileSync(sentinelConfig, 'requirepass secret\nsentinel monitor shop 192.0.2.1 6379 2\n');
+    const files = ['--config', config, '--sentinel-config', sentinelConfig];
+    const columns = ['--topology', 'sentinel,cluster,proxy', '--election-delay', 'standard'];
+    const { results } = await compareOnce('split-brain', 'vedette', ...files, ...columns);
+    expect(results.settings.downAfterMs).toBe(DOWN_AFTER_MS);
+    expect(results.columns).toHaveLength(3);
+    for (const { trials } of results.columns) {
+      expect(trials[0].promotions).toBeGreaterThan(0);
+      expect(trials[0].writes.lost).toBeGreaterThan(0);
+      expect(trials[0].errors).not.toHaveProperty('NOAUTH');
+    }
+  },
+);

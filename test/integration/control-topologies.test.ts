@@ -134,7 +134,7 @@ test.each([
   needs('namespaces');
   const outside = temporaryFile(
     'outside.sh',
-    `export VEDETTE_CONTROL_URL=192.0.2.1:8380
+    `export VEDETTE_CONTROL_URL=192.0.2.1:9900
     vedette-cli -u redis://$(${discover}) INCR key
     vedette control wait-until-settled
     vedette control partition master:key > /dev/null
@@ -153,7 +153,7 @@ test.each([
     ip link set inner up
     nsenter -t $other -n sh -ec 'ip address add 192.0.2.2/24 dev outer; ip link set outer up'
     until ip link show inner | grep -q 'state UP'; do :; done
-    vedette up ${kind} --announce-host 192.0.2.1 --control-port 8380 --exec "nsenter -t $other -n sh -e ${outside}"`;
+    vedette up ${kind} --announce-host 192.0.2.1 --control-port 9900 --exec "nsenter -t $other -n sh -e ${outside}"`;
   const args = ['--map-root-user', '--net', 'sh', '-ec', script];
   expect(await runProgram('unshare', args, { ...env, VEDETTE_CONTROL_TOKEN: 'chosen' })).toEqual({
     status: 0,

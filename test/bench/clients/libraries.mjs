@@ -9,7 +9,8 @@ const ROOT = join(HERE, '../../..');
 export const GLIDE = '@valkey/valkey-glide';
 
 const output = (program, ...args) => execFileSync(program, args, { encoding: 'utf8' }).trim();
-const debianVersion = (name) => /^(?:\d+:)?([\d.]+)/.exec(output('dpkg-query', '-W', '-f', '${Version}', name))[1];
+const debianVersion = (name) =>
+  /^(?:\d+:)?([\d.]+)/.exec(output('dpkg-query', '-W', '-f', '${Version}', name))[1];
 
 const IOREDIS = {
   sentinel: { socketTimeout: 1000 },

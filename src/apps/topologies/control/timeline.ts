@@ -5,13 +5,12 @@ import type { Sighting } from '../../../operations/monitoring/live/local-observe
 /** A fault that a test injected, or its end. */
 export type Fault =
   | {
-      readonly fault: 'kill' | 'pause' | 'resume' | 'restart' | 'drop-replies' | 'switchover';
+      readonly fault: 'kill' | 'pause' | 'resume' | 'restart' | 'drop-replies' | 'switchover' | 'reconnect';
       readonly member: string;
     }
   | { readonly fault: 'slow'; readonly member: string; readonly delayMs: number }
   | { readonly fault: 'partition'; readonly left: readonly string[]; readonly right: readonly string[] }
-  /** Without `member` all faults of the links have ended. */
-  | { readonly fault: 'heal'; readonly member?: string };
+  | { readonly fault: 'heal' };
 
 /** An entry of {@link StartedTopology.timeline}. `timeMs` is wall-clock time in milliseconds since the Unix epoch. */
 export type TimelineEntry =

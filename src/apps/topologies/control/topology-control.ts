@@ -123,11 +123,16 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     this.record({ fault: 'drop-replies', member: party });
   }
 
-  /** Ends the faults of all links, or those that were applied to one party. */
-  heal(party?: Party): void {
-    if (party === undefined) this.links.heal();
-    else this.links.healParty(party);
-    this.record({ fault: 'heal', ...(party === undefined ? {} : { member: party }) });
+  /** Ends the faults of all links. */
+  heal(): void {
+    this.links.heal();
+    this.record({ fault: 'heal' });
+  }
+
+  /** Ends the link faults that were applied to one party. */
+  reconnect(party: Party): void {
+    this.links.healParty(party);
+    this.record({ fault: 'reconnect', member: party });
   }
 
   /** The name of a member, or `clients`. @throws LabError UNKNOWN_MEMBER */

@@ -154,8 +154,9 @@ function wordsOf(entry: TimelineEntry): string {
   if (entry.kind === 'sighting')
     return `${entry.observer.padEnd(10)}  ${entry.event} ${entry.detail}`.trimEnd();
   if (entry.kind === 'failover') return `${entry.member.padEnd(10)}  ${entry.event.kind}`;
+  if (entry.fault === 'heal') return `${'control'.padEnd(10)}  heal`;
   const subject =
     entry.fault === 'partition' ? `${entry.left.join(' ')} from ${entry.right.join(' ')}` : entry.member;
   const delay = entry.fault === 'slow' ? ` ${entry.delayMs} ms` : '';
-  return `${'control'.padEnd(10)}  ${entry.fault} ${subject ?? ''}${delay}`.trimEnd();
+  return `${'control'.padEnd(10)}  ${entry.fault} ${subject}${delay}`;
 }

@@ -92,7 +92,7 @@ function reportLinkFaults(control: TopologyControl, observer: LocalObserver): vo
       else report(left, 'link', `is cut off from ${right.join(', ')}`);
     } else if (fault.fault === 'slow') report([fault.member], 'link', `has a delay of ${fault.delayMs} ms`);
     else if (fault.fault === 'drop-replies') report([fault.member], 'link', 'loses its replies');
-    else if (fault.fault === 'heal') {
+    else if (fault.fault === 'heal' || fault.fault === 'reconnect') {
       for (const member of [...faulted].filter(({ name }) => !control.links.hasFault(name))) {
         faulted.delete(member);
         observer.reportFault(member, 'healed', 'is connected again');

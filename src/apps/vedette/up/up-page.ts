@@ -134,7 +134,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
       case 'cut':
         return control.partition([member.name]);
       case 'heal':
-        return control.heal(member.name);
+        return control.reconnect(member.name);
     }
   }
 }
