@@ -119,7 +119,7 @@ const table = [
       settings === null
         ? 'defaults'
         : `\`${inspect(settings, { depth: null, compact: true, breakLength: Infinity }).slice(2, -2)}\``;
-    return `| ${library.name} ${library.version} | ${TITLES[topology]} | ${shown} | ${results.map(cellOf).join(' | ')} |`;
+    return `| ${library.name} ${library.version.split('.', 2).join('.')} | ${TITLES[topology]} | ${shown} | ${results.map(cellOf).join(' | ')} |`;
   }),
 ].join('\n');
 if (flags.only === undefined) {

@@ -134,8 +134,8 @@ describe('a failed start', () => {
     await expect(attempt).rejects.toThrow(/no-such-directive/);
   });
 
-  test('a password that a sentinel cannot read fails at once', async () => {
-    const attempt = start({ sentinels: ['stock'], password: 'se"cret' });
+  test('a line that a sentinel cannot read fails at once', async () => {
+    const attempt = start({ sentinels: ['stock'], sentinelDirectives: ['requirepass se"cret'] });
     await expect(attempt).rejects.toMatchObject({ code: 'NOT_STARTED' });
   });
 
