@@ -7,8 +7,16 @@
 
 import { isWord, quoteBytes, toLowerAscii } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
-import { accepted, refused } from './directive.js';
-import type { Directive, ParseContext, Parsed, RewriteLine, Traits, ValueType } from './directive.js';
+import {
+  accepted,
+  refused,
+  type Directive,
+  type ParseContext,
+  type Parsed,
+  type RewriteLine,
+  type Traits,
+  type ValueType,
+} from './directive.js';
 import { formatMemorySize, parseMemorySize } from './memory-units.js';
 
 /** The largest values of C's `int` and `unsigned int`, which bound many of Redis's directives. */
@@ -199,6 +207,7 @@ export function choice<const Word extends string>(
     defaultValue,
     type: {
       severalWords: false,
+      isChoice: true,
       parse,
       format: (value) => value,
       equals: same,

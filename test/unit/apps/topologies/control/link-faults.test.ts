@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { LinkFaults } from '../../../../src/apps/embedding/link-faults.js';
-import { OPEN_LINKS, type LinkRule } from '../../../../src/base/platform/embedded/index.js';
+import { LinkFaults } from '../../../../../src/apps/topologies/control/link-faults.js';
+import { OPEN_LINKS, type LinkRule } from '../../../../../src/base/platform/embedded/index.js';
 
 function withRules(): { readonly faults: LinkFaults; readonly rules: LinkRule[] } {
   const rules: LinkRule[] = [];
@@ -42,4 +42,13 @@ it('each change is applied to the network, and heal() ends all faults', () => {
     0,
     false,
   ]);
+});
+
+it('healing one party leaves the faults of the others', () => {
+  const { faults } = withRules();
+  faults.partition(['a'], ['b', 'c']);
+  faults.partition(['b'], ['a', 'c']);
+  faults.healParty('a');
+  expect([faults.hasFault('a'), faults.hasFault('b')]).toEqual([false, true]);
+  expect([faults.isCut('a', 'c'), faults.isCut('a', 'b')]).toEqual([false, true]);
 });
