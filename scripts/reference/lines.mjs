@@ -147,6 +147,7 @@ export const LINES = {
       'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
+    replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',
     durable_survives_failure: '1 at a master: the group can tolerate the loss of any one server',
     consistency_outcome:
       'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',
