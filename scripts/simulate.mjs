@@ -7,7 +7,7 @@ if (existsSync(fileURLToPath(dist))) {
   const { runSimulator } = await import(new URL('simulator/program.js', dist));
   const { createNodePlatform } = await import(new URL('base/platform/node/index.js', dist));
   const { createNodeTerminal } = await import(new URL('base/platform/node/terminal.js', dist));
-  process.exit(runSimulator(createNodePlatform(), createNodeTerminal(), process.argv.slice(2)));
+  process.exit(await runSimulator(createNodePlatform(), createNodeTerminal(), process.argv.slice(2)));
 } else {
   console.error('Vedette is not built yet: run "npm ci" in its folder first.');
   process.exitCode = 1;

@@ -79,7 +79,7 @@ async function simulate() {
     let output = '';
     const write = (text) => (output += text);
     console.log(`npm run simulate -- ${args.join(' ')}`);
-    if (runSimulator(createNodePlatform(), { write, writeError: write }, args) === 0) continue;
+    if ((await runSimulator(createNodePlatform(), { write, writeError: write }, args)) === 0) continue;
     console.error(output);
     process.exitCode = 1;
   }

@@ -19,9 +19,9 @@ function processorSeconds() {
 }
 
 /** Returns the seconds of processor time that `work` takes. */
-function measure(work) {
+async function measure(work) {
   const before = processorSeconds();
-  work();
+  await work();
   return processorSeconds() - before;
 }
 
@@ -39,17 +39,17 @@ function idleTopology() {
 const world = idleTopology();
 const halfMs = options.minutes * 30_000;
 world.advance(halfMs);
-const idleSeconds = measure(() => world.advance(halfMs));
+const idleSeconds = await measure(() => world.advance(halfMs));
 console.log(
   `idle 3 + 3: ${(halfMs / 60_000 / idleSeconds).toFixed(1)} simulated minutes per second of processor time`,
 );
 
 for (const kind of RUN_KINDS) {
   const half = Math.ceil(options.seeds / 2);
-  const runs = (from) => {
-    for (let seed = from; seed < from + half; seed++) run(drawPlan(kind, String(seed)));
+  const runs = async (from) => {
+    for (let seed = from; seed < from + half; seed++) await run(drawPlan(kind, String(seed)));
   };
-  runs(options.from);
-  const seconds = measure(() => runs(options.from + half));
+  await runs(options.from);
+  const seconds = await measure(() => runs(options.from + half));
   console.log(`${kind}: ${((1000 * seconds) / half).toFixed(0)} ms of processor time per run`);
 }

@@ -18,14 +18,14 @@ it.each(['1', '2'])('the proxy of a cluster breaks no rule while slots move (see
 
 it.each(['1', '2', '3'])(
   'a client of a plain master that is cut off reads the past and loses writes (seed %s)',
-  (seed) => {
-    const { violations } = run(cutOffScenario(seed, 0));
+  async (seed) => {
+    const { violations } = await run(cutOffScenario(seed, 0));
     expect(new Set(violations.map(({ rule }) => rule))).toEqual(new Set(['linearizable']));
     // Both registers and both lists.
     expect(violations).toHaveLength(4);
   },
 );
 
-it('a master that goes on with its log after a power failure has every acknowledged write', () => {
-  expect(run(masterAloneWithLogScenario('whole-log', 'aof-always')).violations).toEqual([]);
+it('a master that goes on with its log after a power failure has every acknowledged write', async () => {
+  expect((await run(masterAloneWithLogScenario('whole-log', 'aof-always'))).violations).toEqual([]);
 });

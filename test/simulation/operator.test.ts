@@ -50,8 +50,8 @@ function failoverMs({ timeline }: RunOutcome): number {
 }
 
 describe('the scenario', () => {
-  it.each(operatorScenarios)('$name', ({ story, plan }) => {
-    const outcome = run(plan);
+  it.each(operatorScenarios)('$name', async ({ story, plan }) => {
+    const outcome = await run(plan);
     expect(outcome.violations, `${story}\n${outcomeReport(outcome)}`).toEqual([]);
     expect(Object.fromEntries(outcome.coverage)).toMatchObject(PROOFS[plan.seed]!);
     if (plan.seed.endsWith('cut-from-replicas'))
@@ -104,14 +104,14 @@ describe('the families', () => {
   });
 });
 
-it('a trial fails if clients cannot write while it lasts, and shrinking keeps only that trial', () => {
+it('a trial fails if clients cannot write while it lasts, and shrinking keeps only that trial', async () => {
   const twoServers = at(0, 100, { kind: 'blackout', targets: ['server-1', 'server-2'], torn: false });
   const plan: Plan = {
     ...durableScenario('trial', []),
     workload: { clients: 1, thinkMs: 50, waitShare: 0, mixShare: 0 },
     trials: [at(0, 100, { kind: 'clock-jump', target: 'server-3', byMs: 100 }), twoServers],
   };
-  const outcome = run(plan);
+  const outcome = await run(plan);
   expect(outcome.violations.map(({ rule }) => rule)).toEqual(['availability']);
-  expect(shrink(outcome, 2).plan.trials).toEqual([twoServers]);
+  expect((await shrink(outcome, 2)).plan.trials).toEqual([twoServers]);
 });

@@ -13,11 +13,14 @@ function shortPlan(kind: Plan['kind'], seed: string): Plan {
 }
 
 describe.each(RUN_KINDS)('a %s run', (kind) => {
-  it('repeats the same events, with logs or without', () => {
+  it('repeats the same events, with logs or without', async () => {
     const plan = shortPlan(kind, 'replay');
-    const first = run(plan);
+    const first = await run(plan);
     const lines: string[] = [];
-    const second = run(plan, { logLevel: 'debug', onLogLine: (_atMs, _member, line) => lines.push(line) });
+    const second = await run(plan, {
+      logLevel: 'debug',
+      onLogLine: (_atMs, _member, line) => lines.push(line),
+    });
     expect(second.traceHash).toBe(first.traceHash);
     expect(second.eventCount).toBe(first.eventCount);
     expect(second.timeline).toEqual(first.timeline);

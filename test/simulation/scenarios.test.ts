@@ -9,12 +9,12 @@ import { scenarios } from '../simulator/scenarios/scenarios.js';
 vi.setConfig({ testTimeout: 600_000 });
 
 /** `trace` has the lines of the timeline and of the members' logs. */
-function outcomeOf(name: string): { coverage: RunOutcome['coverage']; trace: string } {
+async function outcomeOf(name: string): Promise<{ coverage: RunOutcome['coverage']; trace: string }> {
   const scenario = scenarios.find((each) => each.name === name);
   if (scenario === undefined) throw new Error(`no scenario ${name}`);
   const logs: string[] = [];
   const onLogLine = (_: number, member: string, line: string): void => void logs.push(`${member} ${line}`);
-  const outcome = run(scenario.plan, { logLevel: 'notice', onLogLine });
+  const outcome = await run(scenario.plan, { logLevel: 'notice', onLogLine });
   expect(outcome.violations, `${scenario.story}\n${outcomeReport(outcome)}`).toEqual([]);
   return { coverage: outcome.coverage, trace: [...outcome.timeline.map(timelineLine), ...logs].join('\n') };
 }
@@ -109,8 +109,8 @@ describe('the scenario', () => {
     expect(Object.keys(proofs).sort()).toEqual(scenarios.map(({ name }) => name).sort());
   });
 
-  it.each(scenarios)('$name', ({ name }) => {
-    const { coverage, trace } = outcomeOf(name);
+  it.each(scenarios)('$name', async ({ name }) => {
+    const { coverage, trace } = await outcomeOf(name);
     proofs[name](coverage, trace);
   });
 });

@@ -17,8 +17,8 @@ import { withVotesOfMasters } from './mutations/votes-of-masters.js';
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
-function coverageOfSoundRun(plan: ServedPlan): Coverage {
-  const outcome = run(plan);
+async function coverageOfSoundRun(plan: ServedPlan): Promise<Coverage> {
+  const outcome = await run(plan);
   expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
   expect(outcome.coverage.get('writes acknowledged')).toBeGreaterThan(0);
   return outcome.coverage;
@@ -31,8 +31,8 @@ describe.each(['serves', 'waits'] as const)(
       (name) => SERVED_SCENARIOS[name].result === result,
     );
 
-    test.each(names)('%s', (name) => {
-      const counted = [...coverageOfSoundRun(namedScenario(name, '1')).keys()];
+    test.each(names)('%s', async (name) => {
+      const counted = [...(await coverageOfSoundRun(namedScenario(name, '1'))).keys()];
       const isDemanded = counted.some((each) => each.startsWith('the table demands service'));
       const repairs = counted.filter((each) => each.startsWith('repairs'));
       expect([isDemanded, repairs]).toEqual(
@@ -62,31 +62,33 @@ describe('no rule is broken by the procedures', () => {
     ['five', ['other size']],
     ['witness', ['rolling restart', 'replacement']],
     ['cluster', ['replacement']],
-  ])('of the shape %s: %j', (shape, names) => {
+  ])('of the shape %s: %j', async (shape, names) => {
     const trials = names.map((name) => at(0, 0, { kind: 'procedure', name }));
-    const coverage = coverageOfSoundRun({ ...servedScenario('1', [], { shape }), trials });
+    const coverage = await coverageOfSoundRun({ ...servedScenario('1', [], { shape }), trials });
     expect(names.filter((name) => !coverage.has(`procedures: ${name}`))).toEqual([]);
   });
 });
 
 test.each(['three', 'cluster'] as const)(
   'after two lost disks the shape %s goes on with accept-loss',
-  (shape) => {
+  async (shape) => {
     const faults = ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target }));
-    expect(coverageOfSoundRun(servedScenario('1', faults, { shape })).get('repairs: accept-loss')).toBe(1);
+    expect(
+      (await coverageOfSoundRun(servedScenario('1', faults, { shape }))).get('repairs: accept-loss'),
+    ).toBe(1);
   },
 );
 
 describe('the master of a shard that needs votes dies, and only node-2 has its last writes', () => {
   /** The matches in the logs of the two replicas after the death. */
-  function eventsOf(pattern: RegExp, ...more: Fault[]): string[] {
+  async function eventsOf(pattern: RegExp, ...more: Fault[]): Promise<string[]> {
     const faults = [
       ...more,
       at(1000, FOR_GOOD, { kind: 'partition', left: ['node-3'], right: ['node-1'] }),
       at(1300, FOR_GOOD, { kind: 'kill', target: 'node-1' }),
     ];
     const lines: string[] = [];
-    const outcome = withVotesOfMasters(() =>
+    const outcome = await withVotesOfMasters(() =>
       run(
         { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
         { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) },
@@ -100,26 +102,29 @@ describe('the master of a shard that needs votes dies, and only node-2 has its l
       );
   }
 
-  test('node-3 copies them and takes over if node-2 does not reach the master node-5', () => {
+  test('node-3 copies them and takes over if node-2 does not reach the master node-5', async () => {
     const cut = at(100, FOR_GOOD, { kind: 'partition', left: ['node-2'], right: ['node-5'] });
-    expect(eventsOf(/Copying them|leads its durable group/, cut)).toEqual([
+    expect(await eventsOf(/Copying them|leads its durable group/, cut)).toEqual([
       'node-3 Copying them',
       'node-3 leads its durable group',
     ]);
   });
 
-  test('the last report of the dead master does not send node-3 back to it', () => {
-    expect(eventsOf(/The master of this shard is node-\d/).toSorted()).toEqual([
+  test('the last report of the dead master does not send node-3 back to it', async () => {
+    expect((await eventsOf(/The master of this shard is node-\d/)).toSorted()).toEqual([
       'node-2 The master of this shard is node-2',
       'node-3 The master of this shard is node-2',
     ]);
   });
 });
 
-test('a run repeats the same events, with logs or without', () => {
+test('a run repeats the same events, with logs or without', async () => {
   const plan = servedScenario('replay', [at(300, 500, { kind: 'reboot', target: 'node-1' })]);
   const lines: string[] = [];
-  const logged = run(plan, { logLevel: 'debug', onLogLine: (_atMs, _member, line) => lines.push(line) });
-  expect(logged.traceHash).toBe(run(plan).traceHash);
+  const logged = await run(plan, {
+    logLevel: 'debug',
+    onLogLine: (_atMs, _member, line) => lines.push(line),
+  });
+  expect(logged.traceHash).toBe((await run(plan)).traceHash);
   expect(lines.length).toBeGreaterThan(0);
 });

@@ -8,7 +8,7 @@ import { at, clusterScenario } from '../simulator/scenarios/scenarios.js';
 // The run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
-it('the two ends of a slot move may take the same epoch without a vote', () => {
+it('the two ends of a slot move may take the same epoch without a vote', async () => {
   // m1 ends an import. Before m2 hears of it, m2 ends the import of a slot of m1.
   const others = ['m1', 'r1-1', 'm3', 'r3-1'];
   const faults = [
@@ -17,7 +17,7 @@ it('the two ends of a slot move may take the same epoch without a vote', () => {
     at(1700, 0, { kind: 'slot-move', slot: 1, target: 'm2', steps: ALL_STEPS }),
   ];
   const firstEpochs = new Map<string, string>();
-  const outcome = run(clusterScenario('same-epoch', faults, { nodeTimeoutMs: 5000 }), {
+  const outcome = await run(clusterScenario('same-epoch', faults, { nodeTimeoutMs: 5000 }), {
     logLevel: 'notice',
     onLogLine: (_atMs, member, line) => {
       const epoch = /New configEpoch set to (\d+)/.exec(line)?.[1];

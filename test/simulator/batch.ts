@@ -15,7 +15,7 @@ export interface SeedOutcome {
 }
 
 export interface BatchOptions<RunKind extends string> {
-  readonly runSeed: (kind: RunKind, seed: string) => SeedOutcome;
+  readonly runSeed: (kind: RunKind, seed: string) => Promise<SeedOutcome>;
   /** The command that repeats one run. */
   readonly replayCommand: (kind: RunKind, seed: string) => string;
   readonly kinds: readonly RunKind[];
@@ -58,10 +58,10 @@ export class Batch<RunKind extends string> {
   ) {}
 
   /** Returns 1 when a rule was broken in any run. @throws ResumeFileError before the first one */
-  run(): number {
+  async run(): Promise<number> {
     const { kinds, resumePath } = this.options;
     if (resumePath !== null) this.remember(resumePath);
-    for (const kind of kinds) this.runKind(kind);
+    for (const kind of kinds) await this.runKind(kind);
     return Object.values(this.progress).some(({ failed }) => failed.length > 0) ? 1 : 0;
   }
 
@@ -77,7 +77,7 @@ export class Batch<RunKind extends string> {
     }
   }
 
-  private runKind(kind: RunKind): void {
+  private async runKind(kind: RunKind): Promise<void> {
     const { from, seeds, limitMs } = this.options;
     const progress = (this.progress[kind] ??= { next: from, failed: [], ...NOTHING_YET });
     const sum = new CoverageSum(progress.coverage);
@@ -85,7 +85,7 @@ export class Batch<RunKind extends string> {
     const startedMs = clock.monotonicMs() - progress.tookMs;
     while (progress.next < from + seeds && progress.tookMs < limitMs) {
       const seed = String(progress.next);
-      const outcome = this.options.runSeed(kind, seed);
+      const outcome = await this.options.runSeed(kind, seed);
       sum.add(outcome.coverage);
       progress.virtualMs += outcome.virtualMs;
       progress.tookMs = clock.monotonicMs() - startedMs;

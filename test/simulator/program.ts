@@ -40,7 +40,11 @@ const DEFAULT_SEEDS = 100;
 const DEFAULT_FAMILIES: readonly string[] = ['random'];
 
 /** Runs the simulator with its command-line arguments. Returns the exit status: 1 when a rule was broken. */
-export function runSimulator(platform: Platform, terminal: Terminal, args: readonly string[]): number {
+export async function runSimulator(
+  platform: Platform,
+  terminal: Terminal,
+  args: readonly string[],
+): Promise<number> {
   let status = 0;
   const program = new Command('simulate')
     .description(
@@ -74,13 +78,13 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
       writeErr: (text) => terminal.writeError(bytesFromText(text)),
     })
     .exitOverride()
-    .action(({ seed, kind, ...flags }: Flags, command: Command) => {
-      if (seed === undefined) status = runBatch(platform, terminal, kind, flags);
+    .action(async ({ seed, kind, ...flags }: Flags, command: Command) => {
+      if (seed === undefined) status = await runBatch(platform, terminal, kind, flags);
       else if (kind === undefined) command.error('error: --seed needs --kind');
-      else status = runOne(terminal, kind, seed, flags);
+      else status = await runOne(terminal, kind, seed, flags);
     });
   try {
-    program.parse([...args], { from: 'user' });
+    await program.parseAsync([...args], { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     if (!(error instanceof ResumeFileError)) throw error;
@@ -95,7 +99,7 @@ function runBatch(
   terminal: Terminal,
   kind: Kind | undefined,
   flags: Omit<Flags, 'kind'>,
-): number {
+): Promise<number> {
   const batch = new Batch<Kind>(platform, terminal, {
     runSeed: (kind, seed) => runSeed(kind, seed, flags),
     replayCommand: (kind, seed) =>
@@ -109,24 +113,29 @@ function runBatch(
   return batch.run();
 }
 
-function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): SeedOutcome {
-  const outcome = run(drawingOf(flags)(kind, seed));
-  return { ...outcome, failure: outcome.violations.length === 0 ? null : reportOf(outcome, flags) };
+async function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): Promise<SeedOutcome> {
+  const outcome = await run(drawingOf(flags)(kind, seed));
+  return { ...outcome, failure: outcome.violations.length === 0 ? null : await reportOf(outcome, flags) };
 }
 
-function runOne(terminal: Terminal, kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): number {
+async function runOne(
+  terminal: Terminal,
+  kind: Kind,
+  seed: string,
+  flags: Omit<Flags, 'kind'>,
+): Promise<number> {
   const print = (text: string): void => terminal.write(bytesFromText(text));
   const onLogLine = (atMs: number, member: string, line: string): void =>
     print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${member.padEnd(11)} | ${line}\n`);
   const options: RunOptions = flags.trace === true ? { logLevel: 'debug', onLogLine } : {};
-  const outcome = run(drawingOf(flags)(kind, seed), options);
-  print(reportOf(outcome, flags));
+  const outcome = await run(drawingOf(flags)(kind, seed), options);
+  print(await reportOf(outcome, flags));
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): string {
+async function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): Promise<string> {
   const isShrunk = outcome.violations.length > 0 && flags.shrink && flags.trace !== true;
-  const told = isShrunk ? shrink(outcome) : outcome;
+  const told = isShrunk ? await shrink(outcome) : outcome;
   return flags.mermaid === true ? mermaid(told.timeline) : outcomeReport(told);
 }
 

@@ -5,8 +5,8 @@ import { outcomeReport } from '../simulator/report/outcome-report.js';
 import { run } from '../simulator/run/run.js';
 
 /** @param replay the arguments of `npm run simulate` that repeat the run */
-export function expectNothingBroken(plan: AnyPlan, replay: string): void {
-  const outcome = run(plan);
+export async function expectNothingBroken(plan: AnyPlan, replay: string): Promise<void> {
+  const outcome = await run(plan);
   const report = `npm run simulate -- ${replay}\n${outcomeReport(outcome)}`;
   expect(outcome.violations, report).toEqual([]);
   expect(outcome.coverage.get('writes acknowledged'), report).toBeGreaterThan(0);

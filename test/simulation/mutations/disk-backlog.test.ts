@@ -108,7 +108,7 @@ testMutations([
 ]);
 
 /** The disk changes a key in each block that is read for a replica. */
-const simulateWithDamage: typeof simulate = (plan) => {
+const simulateWithDamage: typeof simulate = async (plan) => {
   const [damage] = patch(
     SpanDecoder,
     'feed',
@@ -118,7 +118,7 @@ const simulateWithDamage: typeof simulate = (plan) => {
       },
   );
   try {
-    return simulate(plan);
+    return await simulate(plan);
   } finally {
     damage.remove();
   }

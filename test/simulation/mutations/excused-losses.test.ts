@@ -28,9 +28,9 @@ function falseReplies(isAffected: (number: number) => boolean): Patch[] {
   );
 }
 
-it('a power failure of all members loses writes with that excuse, and most operations are still checked', () => {
+it('a power failure of all members loses writes with that excuse, and most operations are still checked', async () => {
   // A power failure just after an fsync loses nothing.
-  const outcomes = [2200, 2900].map((atMs) => run(blackoutPlan('blackout', atMs)));
+  const outcomes = [await run(blackoutPlan('blackout', 2200)), await run(blackoutPlan('blackout', 2900))];
   const losses = outcomes
     .flatMap(({ coverage }) => [...coverage.keys()])
     .filter((name) => name.startsWith('writes lost'));

@@ -20,27 +20,32 @@ export interface Mutation<Plan = AnyPlan> {
   readonly rules: readonly string[];
 }
 
+interface Failure {
+  readonly rule: string;
+  readonly report: string;
+}
+
 /** Runs a plan. Returns the first rule that it breaks, with a report; null if it breaks none. */
-export type Runner<Plan> = (plan: Plan) => { readonly rule: string; readonly report: string } | null;
+export type Runner<Plan> = (plan: Plan) => Failure | null | Promise<Failure | null>;
 
 /** A run takes seconds of CPU time. The long limit only protects against a busy machine. */
 const TIMEOUT_MS = 600_000;
 
-export const simulate: Runner<AnyPlan> = (plan) => {
-  const outcome = run(plan);
+export async function simulate(plan: AnyPlan): Promise<Failure | null> {
+  const outcome = await run(plan);
   const [violation] = outcome.violations;
   return violation === undefined ? null : { rule: violation.rule, report: outcomeReport(outcome) };
-};
+}
 
 /** Runs one timing after the other with the fault, until a rule is broken. */
-function runMutated<Plan>(runner: Runner<Plan>, { apply, plan, timings = 1 }: Mutation<Plan>) {
+async function runMutated<Plan>(runner: Runner<Plan>, { apply, plan, timings = 1 }: Mutation<Plan>) {
   let lastPlan = plan('mutation-1');
   let brokenRule: string | undefined;
   const patches = apply();
   try {
     for (let timing = 1; brokenRule === undefined && timing <= timings; timing++) {
       lastPlan = plan(`mutation-${timing}`);
-      brokenRule = runner(lastPlan)?.rule;
+      brokenRule = (await runner(lastPlan))?.rule;
     }
   } finally {
     for (const each of patches.toReversed()) each.remove();
@@ -58,12 +63,12 @@ export function testMutationsWith<Plan>(runner: Runner<Plan>, mutations: readonl
   const soundPlans = new Set<string>();
   describe('the simulator finds a violation if', () => {
     for (const mutation of mutations) {
-      it(mutation.name, { timeout: TIMEOUT_MS }, () => {
-        const { lastPlan, brokenRule, unreached } = runMutated(runner, mutation);
+      it(mutation.name, { timeout: TIMEOUT_MS }, async () => {
+        const { lastPlan, brokenRule, unreached } = await runMutated(runner, mutation);
         expect(unreached, 'patches that no run has reached').toEqual([]);
         expect(mutation.rules).toContain(brokenRule);
         if (soundPlans.has(JSON.stringify(lastPlan))) return;
-        expect(runner(lastPlan)?.report, 'the control, without the mutation').toBeUndefined();
+        expect((await runner(lastPlan))?.report, 'the control, without the mutation').toBeUndefined();
         soundPlans.add(JSON.stringify(lastPlan));
       });
     }

@@ -13,10 +13,10 @@ import { patch, type Patch } from './patch.js';
 const ignoreStalls = (): Patch[] => patch(LogStall, 'noteWaiting', () => () => undefined);
 
 /** Stock sentinels never promote the server that they monitor, so the servers must manage without that. */
-const withoutReinstatement: typeof simulate = (plan) => {
+const withoutReinstatement: typeof simulate = async (plan) => {
   const patches = patch(Reinstatement, 'isDue', () => () => false);
   try {
-    return simulate(plan);
+    return await simulate(plan);
   } finally {
     for (const each of patches) each.remove();
   }

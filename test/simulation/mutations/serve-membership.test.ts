@@ -214,6 +214,11 @@ testMutations([
 ]);
 
 // In about one timing of four the last hand-over fails, or a member that has left still answers when the other one returns.
-test.each([2, 3, 4, 5, 6, 7, 8])('a group shrinks to one member and grows again, in timing %i', (timing) => {
-  expect(simulate(withProcedure('one member and back')(`mutation-${timing}`))?.report).toBeUndefined();
-});
+test.each([2, 3, 4, 5, 6, 7, 8])(
+  'a group shrinks to one member and grows again, in timing %i',
+  async (timing) => {
+    expect(
+      (await simulate(withProcedure('one member and back')(`mutation-${timing}`)))?.report,
+    ).toBeUndefined();
+  },
+);

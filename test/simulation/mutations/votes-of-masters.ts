@@ -2,10 +2,10 @@ import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-s
 import { patch } from './patch.js';
 
 /** Runs members whose shards do not elect by themselves, as during an upgrade from a release without shard elections. */
-export function withVotesOfMasters<Result>(run: () => Result): Result {
+export async function withVotesOfMasters<Result>(run: () => Promise<Result>): Promise<Result> {
   const [applied] = patch(CommittedSlots, 'declare', () => () => undefined);
   try {
-    return run();
+    return await run();
   } finally {
     applied.remove();
   }

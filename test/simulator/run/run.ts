@@ -53,7 +53,7 @@ const SLICE_MS = 250;
 /** Interval between two repairs by operators. */
 const REPAIR_MS = 5000;
 
-export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
+export async function run(plan: AnyPlan, options: RunOptions = {}): Promise<RunOutcome> {
   const topology = createTopology(plan, options.logLevel ?? 'nothing');
   const { virtualWorld } = topology.world;
   const { onLogLine } = options;
@@ -67,7 +67,7 @@ export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
   ageServers(scene);
   installCheckers(scene);
   try {
-    new RunSequence(topology, scene).execute();
+    await new RunSequence(topology, scene).execute();
   } catch (error) {
     scene.violate(
       'unexpected-error',
@@ -112,40 +112,47 @@ class RunSequence implements RunSteps {
     this.injection = topology.createInjection?.(scene) ?? new Injection(scene, topology);
   }
 
-  execute(): void {
+  async execute(): Promise<void> {
     const { topology, scene } = this;
     const { faults, trials = [] } = scene.plan;
     this.injection.schedule(faults.filter(({ isFromStart }) => isFromStart));
-    topology.build(scene);
+    await topology.build(scene);
     if (scene.violations.length > 0) return;
     scene.isBuilt = true;
     this.clients = topology.clients(scene);
     for (const client of this.clients) client.start();
     this.injection.schedule(faults.filter(({ isFromStart }) => !isFromStart));
-    if (!this.pass(scene.plan.chaosMs)) return;
+    if (!(await this.pass(scene.plan.chaosMs))) return;
     if (topology.endure !== undefined) {
       this.injection.endPassingFaults();
-      if (!topology.endure(scene, this)) return;
+      if (!(await topology.endure(scene, this))) return;
     }
     scene.isHealed = true;
     this.injection.healAll();
-    if (!this.agree() || !this.write()) return;
-    if (!trials.every((trial) => this.survive(trial))) return;
+    if (!(await this.serveAgain())) return;
+    for (const trial of trials) if (!(await this.survive(trial))) return;
     for (const client of this.clients) client.stop();
     scene.areClientsStopped = true;
-    if (this.agree()) scene.emit('settled');
+    if (await this.agree()) scene.emit('settled');
   }
 
-  pass(ms: number): boolean {
+  async pass(ms: number): Promise<boolean> {
+    const { topology } = this;
     for (let left = ms; left > 0; left -= SLICE_MS) {
-      this.topology.world.advance(Math.min(SLICE_MS, left));
+      const sliceMs = Math.min(SLICE_MS, left);
+      if (topology.advance === undefined) topology.world.advance(sliceMs);
+      else await topology.advance(sliceMs);
       if (this.scene.violations.length > 0) return false;
     }
     return true;
   }
 
+  private async serveAgain(): Promise<boolean> {
+    return (await this.agree()) && (await this.write());
+  }
+
   /** Waits until the topology is in order, with repairs by operators. */
-  private agree(): boolean {
+  private async agree(): Promise<boolean> {
     const { topology, scene } = this;
     const startMs = scene.nowMs;
     const checks = [
@@ -171,12 +178,12 @@ class RunSequence implements RunSteps {
         this.injection.repair(passedMs > 0);
         topology.repair(scene);
       }
-      if (!this.pass(SLICE_MS)) return false;
+      if (!(await this.pass(SLICE_MS))) return false;
     }
   }
 
   /** Waits until every client has written something. */
-  private write(): boolean {
+  private write(): Promise<boolean> {
     const before = this.clients.map(({ acknowledgedCount }) => acknowledgedCount);
     return this.waitFor('liveness', () => {
       // A replica whose last save has failed ends itself at the next write, also after the fault.
@@ -187,31 +194,31 @@ class RunSequence implements RunSteps {
   }
 
   /** Runs a trial, if the group that was written to last has the servers to pass it. */
-  private survive(trial: Fault): boolean {
+  private async survive(trial: Fault): Promise<boolean> {
     const { scene, topology } = this;
     if (trial.kind === 'procedure') {
-      if (topology.perform?.(trial.name, scene) !== true) return false;
-      return this.agree() && this.write();
+      if ((await topology.perform?.(trial.name, scene, this)) !== true) return false;
+      return this.serveAgain();
     }
     const startMs = scene.nowMs;
     const master = (): SimulatedMember => scene.world.member(scene.latestWrite!.server);
     const findObstacle = (): string | null =>
       (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findUnreadiness(scene, master());
-    if (!this.waitFor('liveness', findObstacle)) return false;
+    if (!(await this.waitFor('liveness', findObstacle))) return false;
     if (!hasRedundancy(scene, master())) return this.skip('no server to spare');
     if (trial.kind === 'disk-hang' && isIndispensable(scene, this.injection.nameOf(trial.target)))
       return this.skip('a master without replicas');
     if (needsGoneVoter(scene, master(), trial)) return this.skip('no logs, and a voter is gone');
     const sample = scene.latestWrite!;
     this.injection.hold(trial);
-    if (!this.pass(trial.forMs)) return false;
+    if (!(await this.pass(trial.forMs))) return false;
     const sinceMs = scene.nowMs;
     const findOutage = (): string | null =>
       hasWrittenSince(scene, sample, sinceMs) ? null : `no client can write during ${describeFault(trial)}`;
-    if (!this.waitFor('availability', findOutage)) return false;
+    if (!(await this.waitFor('availability', findOutage))) return false;
     scene.emit('trial-passed', trial);
     this.injection.healAll();
-    return this.agree() && this.write();
+    return this.serveAgain();
   }
 
   private skip(reason: string): true {
@@ -219,7 +226,11 @@ class RunSequence implements RunSteps {
     return true;
   }
 
-  waitFor(rule: string, findProblem: () => string | null, limitMs = this.topology.recoveryLimitMs): boolean {
+  async waitFor(
+    rule: string,
+    findProblem: () => string | null,
+    limitMs = this.topology.recoveryLimitMs,
+  ): Promise<boolean> {
     const { scene } = this;
     const endMs = scene.nowMs + limitMs;
     for (;;) {
@@ -229,7 +240,7 @@ class RunSequence implements RunSteps {
         scene.violate(rule, problem);
         return false;
       }
-      if (!this.pass(SLICE_MS)) return false;
+      if (!(await this.pass(SLICE_MS))) return false;
     }
   }
 }

@@ -5,11 +5,11 @@ import type { RunClient } from '../workload/client.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import type { Scene } from './scene.js';
 
-/** The ways in which a run lets time pass. Each returns false when a rule was broken. */
+/** The ways in which a run lets time pass. Each resolves to false when a rule was broken. */
 export interface RunSteps {
-  pass(ms: number): boolean;
+  pass(ms: number): Promise<boolean>;
   /** Waits until there is no problem. A problem that outlasts the limit breaks the rule. */
-  waitFor(rule: string, findProblem: () => string | null, limitMs?: number): boolean;
+  waitFor(rule: string, findProblem: () => string | null, limitMs?: number): Promise<boolean>;
 }
 
 export interface SimulatedTopology extends Operators {
@@ -19,10 +19,12 @@ export interface SimulatedTopology extends Operators {
   /** Only for a topology that applies some faults in its own way. */
   createInjection?(scene: Scene): Injection;
   /** Starts all members and waits until they work together. */
-  build(scene: Scene): void;
+  build(scene: Scene): void | Promise<void>;
+  /** Only for a topology whose operator runs commands, because their promises must settle while time passes. */
+  advance?(ms: number): Promise<void>;
   /** The step between the end of the passing faults and the end of those that are for good. */
-  endure?(scene: Scene, steps: RunSteps): boolean;
-  perform?(procedure: Procedure, scene: Scene): boolean;
+  endure?(scene: Scene, steps: RunSteps): Promise<boolean>;
+  perform?(procedure: Procedure, scene: Scene, steps: RunSteps): boolean | Promise<boolean>;
   clients(scene: Scene): RunClient[];
   /**
    * Operator actions that only operators can do. They are called when all faults have ended, and again until everything

@@ -47,7 +47,7 @@ export abstract class MemberTopology implements SimulatedTopology {
     return this.injection;
   }
 
-  abstract build(scene: Scene): void;
+  abstract build(scene: Scene): void | Promise<void>;
   abstract clients(scene: Scene): RunClient[];
   abstract repair(scene: Scene): void;
   abstract master(): string | null;

@@ -51,7 +51,7 @@ export class ServedTopology extends MemberTopology {
     return [...direct, ...this.furtherClients(scene, roster.isCluster ? FIRST_SHARD_TAGS : undefined)];
   }
 
-  endure(scene: Scene, steps: RunSteps): boolean {
+  async endure(scene: Scene, steps: RunSteps): Promise<boolean> {
     const { group } = this;
     const { acceptsLoss, downAfterMs } = this.plan.topology;
     // A stop that a fault holds up for good is no obstacle.
@@ -67,7 +67,8 @@ export class ServedTopology extends MemberTopology {
     scene.emit('noted', 'the group may wait');
     scene.emit('counted', 'the table lets the group wait');
     const endMs = sinceMs + WAITING_TIMEOUTS * downAfterMs + 1000;
-    if (!steps.waitFor('liveness', () => (hasServed() || scene.nowMs > endMs ? null : ''))) return false;
+    if (!(await steps.waitFor('liveness', () => (hasServed() || scene.nowMs > endMs ? null : ''))))
+      return false;
     if (hasServed() || !acceptsLoss || !group.mayAcceptLoss()) return true;
     return steps.waitFor('accept-loss', () => {
       if (!hasServed()) this.acceptLoss(scene);

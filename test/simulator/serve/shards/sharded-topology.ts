@@ -53,12 +53,12 @@ export class ShardedTopology extends MemberTopology {
     return [...direct, ...further];
   }
 
-  endure(scene: Scene, steps: RunSteps): boolean {
+  async endure(scene: Scene, steps: RunSteps): Promise<boolean> {
     // A reply that is already on its way proves nothing.
     const sinceMs = scene.nowMs + PROBE_INTERVAL_MS;
     const findOutage = (): string | null =>
       this.probes.every(({ owedSinceMs }) => owedSinceMs > sinceMs) ? null : 'a shard does not serve';
-    if (!steps.waitFor('majority-serves', findOutage)) return false;
+    if (!(await steps.waitFor('majority-serves', findOutage))) return false;
     for (const { client } of this.probes) {
       scene.emit('counted', this.mustServe(client) ? 'slots that had to serve' : 'slots that might wait');
       client.stop();
