@@ -5,7 +5,7 @@ import { root, write } from './dist.mjs';
 
 const SIMULATOR = join(root, 'test', 'simulator');
 /** The part of an import's path that leads from test/ to src/. */
-const INTO_SOURCE = /(?<=from '(?:\.\.\/)+)\.\.\/src\//g;
+const INTO_SOURCE = /(?<=(?:from|import) '(?:\.\.\/)+)\.\.\/src\//g;
 
 export async function compileSimulator() {
   // The image is built without test/.

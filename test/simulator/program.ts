@@ -7,6 +7,7 @@ import { parseSafeInteger } from '../../src/base/resp/numbers.js';
 import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlan } from './plan/draw-plan.js';
+import { drawOperatorPlan } from './plan/draw-operator-plan.js';
 import { drawServedPlan } from './plan/draw-served-plan.js';
 import { drawShardedPlan } from './plan/draw-sharded-plan.js';
 import { FAMILY_NAMES, withOperator, withServedOperator } from './plan/families/index.js';
@@ -16,7 +17,7 @@ import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
 import { run, type RunOptions, type RunOutcome } from './run/run.js';
 
-type Kind = AnyPlan['kind'] | 'shards';
+type Kind = AnyPlan['kind'] | 'shards' | 'operator';
 
 interface Flags {
   readonly seeds?: number;
@@ -33,7 +34,7 @@ interface Flags {
   readonly shrink: boolean;
 }
 
-const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards'];
+const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards', 'operator'];
 
 const DEFAULT_SEEDS = 100;
 
@@ -147,6 +148,7 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
   return (kind, seed) => {
+    if (kind === 'operator') return drawOperatorPlan(seed, flags.operator);
     if (kind === 'shards') return drawShardedPlan(seed, flags.operator);
     return kind === 'serve'
       ? withServedOperator(drawServedPlan(seed), flags.operator)

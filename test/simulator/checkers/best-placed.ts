@@ -9,6 +9,7 @@ const PRECEDENCE_MS = 1000;
 
 export function checkBestPlaced(scene: Scene): void {
   const { plan } = scene;
+  // With `--shards` each shard elects by itself, and durable-writes.ts checks the winner's data.
   if (plan.kind !== 'cluster' || plan.topology.electionDelay !== 'fast') return;
   // The members of a durable group compare more than their offsets.
   if (plan.durability !== undefined) return;

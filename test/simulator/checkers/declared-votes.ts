@@ -2,19 +2,45 @@
  * Under `vedette serve` a listed member loses its vote only to another server of its name, or because the operator has taken it off
  * the lists of two members at least. Then all members of the new list have their votes already. A new member whose own list lacks it
  * may hold its vote meanwhile, but the record must go on listing it, so that it gets the vote back.
+ *
+ * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it.
  */
 import { hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
-import { parseMemberName } from '../../../src/member/model/member-list.js';
+import { parseMemberName, serverName } from '../../../src/member/model/member-list.js';
+import { isSharded } from '../plan/plan.js';
+import { shardNumberOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { ServedWorld } from '../serve/served-world.js';
+import { ShardedGroup } from '../serve/shards/sharded-group.js';
 
 export function checkDeclaredVotes(scene: Scene): void {
-  const world = scene.served?.world;
-  if (world === undefined) return;
-  scene.on('turn', (_, { replication: { group } }) => {
-    const problem = group.isLeading && group.record !== null ? problemOf(world, group.record) : null;
+  const { machines } = scene;
+  if (machines === null) return;
+  scene.on('turn', ({ name }, { replication: { group } }) => {
+    // `accept-loss` takes the votes of the servers that are missing.
+    if (!group.isLeading || group.record === null || machines.isBeyondGuarantees) return;
+    const problem =
+      machines instanceof ShardedGroup && isSharded(scene.plan)
+        ? problemOfShard(machines, shardNumberOf(name), group.record)
+        : problemOf(machines.world, group.record);
     if (problem !== null) scene.violate('declared-votes', problem);
   });
+}
+
+function problemOfShard({ shards }: ShardedGroup, number: number, record: GroupRecord): string | null {
+  const { list, former, members } = record;
+  if (list === undefined || former === null) return null;
+  const placed = shards
+    .find((shard) => shard.number === number)
+    ?.members.map((name) => serverName(name, number));
+  for (const { id, name } of former.members) {
+    if (name === undefined || hasMember(record, id) || members.some((each) => each.name === name)) continue;
+    if (placed?.some((each) => each === name) === true)
+      return `${name} loses its vote, although the layout has it`;
+    const late = list.names.find((listed) => !former.members.some((each) => each.name === listed));
+    if (late !== undefined) return `${name} loses its vote before ${late} has one`;
+  }
+  return null;
 }
 
 function problemOf(world: ServedWorld, record: GroupRecord): string | null {

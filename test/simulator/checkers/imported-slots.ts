@@ -14,6 +14,7 @@ interface Move {
 }
 
 export function checkImportedSlots(scene: Scene): void {
+  // Members with `--shards` move only whole slots, which whole-slots.ts checks.
   if (scene.plan.kind !== 'cluster') return;
   const moves = new Map<Slot, Move>();
   scene.on('key-moved', ({ dataService }, key) => {

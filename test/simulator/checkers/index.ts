@@ -21,6 +21,7 @@ import { checkEndedLease } from './ended-lease.js';
 import { checkExactCounters } from './exact-counters.js';
 import { checkFormerMaster } from './former-master.js';
 import { checkHandOver } from './hand-over.js';
+import { checkLastCopy } from './last-copy.js';
 import { checkLastingChanges } from './lasting-changes.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
@@ -100,6 +101,7 @@ export function installCheckers(scene: Scene): void {
   checkLogPosition(scene);
   checkReturnedData(scene);
   checkAcknowledgedWrites(scene);
+  checkLastCopy(scene);
   checkDurableWrites(scene);
   checkChosenGroup(scene);
   checkLinearizable(scene);

@@ -22,7 +22,7 @@ export function checkLinearizable(scene: Scene): void {
   scene.on('settled', () => {
     // Nothing is promised for data that no server has any more.
     if (scene.plan.durability === undefined || scene.losses?.isPromiseExceeded === true) return;
-    if (scene.mode.isPromiseSuspended) return;
+    if (scene.mode.isPromiseSuspended || scene.machines?.isBeyondGuarantees === true) return;
     const open = [...scene.operations.keys].map((log) => ({
       ...log,
       operations: [...log.operations, finalRead(scene, log)],

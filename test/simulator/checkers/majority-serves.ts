@@ -6,6 +6,7 @@ import type { Scene } from '../run/scene.js';
 
 export function checkMajorityServes(scene: Scene): void {
   const { served } = scene;
+  // With `--shards` serve/shards/slot-probes.ts checks this rule for each slot.
   if (served === null) return;
   let isBroken = false;
   served.onLook.push(() => {

@@ -20,6 +20,7 @@ interface Taking {
 }
 
 export function checkMigratedKeys(scene: Scene): void {
+  // Members with `--shards` move only whole slots, which whole-slots.ts checks.
   if (scene.plan.kind !== 'cluster') return;
   let lastNumber = 0;
   /** By key: the server to which it was moved last. */

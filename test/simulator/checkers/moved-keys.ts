@@ -5,14 +5,17 @@
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { textOf } from '../../../src/data/value-types/string/string.js';
+import { isSharded } from '../plan/plan.js';
 import { finalMasters } from '../run/final-masters.js';
 import type { Scene } from '../run/scene.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 
 export function checkMovedKeys(scene: Scene): void {
-  if (scene.plan.kind !== 'cluster') return;
+  const hasShards = isSharded(scene.plan);
+  if (scene.plan.kind !== 'cluster' && !hasShards) return;
   const check = (key: ProbedKey, value: string | null, server: string): void => {
-    if (scene.losses?.isPromiseExceeded !== false || !scene.mode.hasAlwaysPromised) return;
+    const keepsWrites = hasShards ? scene.lossWindows.isEmpty : scene.losses?.isPromiseExceeded === false;
+    if (!keepsWrites || !scene.mode.hasAlwaysPromised) return;
     if (value === key.acknowledged || key.unknown.has(value)) return;
     scene.violate('moved-keys', `${server} ${describe(key, value)}`);
   };
@@ -26,7 +29,7 @@ export function checkMovedKeys(scene: Scene): void {
         check(key, entry === undefined ? null : textOf(entry), member.name);
       }
       // A replica may take over with the dataset of another shard. The checker `shard-data` judges that.
-      if (!scene.plan.faults.some(({ kind }) => kind === 'slot-fix')) continue;
+      if (!hasShards && !scene.plan.faults.some(({ kind }) => kind === 'slot-fix')) continue;
       const foreign = keyspace.slotIndex
         ?.occupiedSlots()
         .find((slot) => !isOwn(slot) && keyspace.hiddenSlots?.has(slot) !== true);

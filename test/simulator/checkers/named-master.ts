@@ -4,11 +4,13 @@
  */
 import { addressOf } from '../../../src/member/model/member-list.js';
 import type { Announcement } from '../../../src/member/model/report.js';
+import { isSharded } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkNamedMaster(scene: Scene): void {
-  const { served } = scene;
-  if (served === null) return;
+  const { machines: served } = scene;
+  // Members with `--shards` have no such port.
+  if (served === null || isSharded(scene.plan)) return;
   const { world } = served;
   const reports = () =>
     [...world.machines].flatMap(([host, { member }]) =>

@@ -1,13 +1,14 @@
 /**
  * Where a group of `vedette serve` must serve, a client at each member of the majority can write again soon after the last change of the
  * facts, and after the members have loaded. `majority-serves` limits the time until then. A member that is cut off from a possible
- * master is excused.
+ * master is excused. With `--shards` the clients use one slot, and are excused while it moves.
  *
  * Members that watch machines have a shorter limit while the silence of the master's machine is the first and only fault.
  */
 import type { Duration } from '../../../src/base/platform/virtual/index.js';
 import { LEAST_SILENCE_MS } from '../../../src/member/times.js';
 import { MASTER, type Fault } from '../faults/fault.js';
+import { isSharded } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
 import type { WatchedMachine } from '../serve/watched-machine.js';
 
@@ -20,11 +21,11 @@ const MESSAGES = 40;
 const SYNCS = 16;
 
 export function checkShortPauses(scene: Scene): void {
-  const { served, plan } = scene;
+  const { machines: served, plan } = scene;
   if (served === null || plan.kind !== 'serve') return;
   const workMs = MESSAGES * meanMs(plan.latency) + SYNCS * meanMs(plan.syncLatency);
   const { downAfterMs, shape, watchesMachines } = plan.topology;
-  const timeoutMs = Math.max(downAfterMs, shape === 'cluster' ? RESTARTED_MASTER_MS : 0);
+  const timeoutMs = Math.max(downAfterMs, shape === 'cluster' || isSharded(plan) ? RESTARTED_MASTER_MS : 0);
   let faultCount = 0;
   let silencedMs = -Infinity;
   scene.on('fault', (fault) => {
@@ -32,8 +33,11 @@ export function checkShortPauses(scene: Scene): void {
     silencedMs = ++faultCount === 1 && watchesMachines === true && isOfMaster ? scene.nowMs : -Infinity;
   });
   // Only a group of two needs a member that has lost its disk.
-  const isLoading = ({ isUp, isWitness, state, hasServer }: WatchedMachine): boolean =>
-    isUp && !isWitness && !hasServer && (state !== 'empty' || shape === 'two');
+  const isLoading = ({ isUp, isWitness, state, hasServer, syncingSinceMs }: WatchedMachine): boolean =>
+    isUp &&
+    !isWitness &&
+    (isSharded(plan) ? syncingSinceMs === null : !hasServer) &&
+    (state !== 'empty' || shape === 'two');
   let loadedMs = 0;
   served.onLook.push(() => {
     if (scene.isHealed || scene.violations.length > 0) return;

@@ -12,7 +12,8 @@ import type { NodeId } from '../../../src/failover/identity.js';
 import { SLOT_BITMAP_BYTES, SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
 import type { Scene } from '../run/scene.js';
 import { electsInShard } from '../run/leadership.js';
-import { groupOf } from '../plan/server-names.js';
+import { hasShardElections, isSharded } from '../plan/plan.js';
+import { groupOf, SHARD_SIZE } from '../plan/server-names.js';
 
 interface Claim {
   readonly owner: NodeId;
@@ -25,14 +26,14 @@ const LOOK_MS = 500;
 
 export function checkSlotOwners(scene: Scene): void {
   const { plan, world } = scene;
-  if (plan.kind !== 'cluster') return;
-  const majority = Math.floor(plan.topology.masters / 2) + 1;
+  if (plan.kind !== 'cluster' && !isSharded(plan)) return;
+  const majority = Math.floor((plan.kind === 'cluster' ? plan.topology.masters : SHARD_SIZE) / 2) + 1;
   const imports = new Imports(scene);
   const selfElecting = new Set<NodeId>();
   const shards = new Map<NodeId, string>();
   const moved = new Set<number>();
   scene.on('turn', (member, { cluster }) => {
-    if (cluster === null || plan.hasShardElections !== true) return;
+    if (cluster === null || !hasShardElections(plan)) return;
     shards.set(cluster.view.myself.id, groupOf(member.name));
     if (electsInShard(scene, member)) selfElecting.add(cluster.view.myself.id);
     for (const slot of cluster.view.importingFrom.keys()) moved.add(slot);
@@ -41,9 +42,13 @@ export function checkSlotOwners(scene: Scene): void {
     if (fault.kind !== 'whole-slot-move') return;
     for (let slot = fault.slot; slot < fault.slot + fault.count; slot++) moved.add(slot);
   });
+  scene.on('slots-leaving', (_source, _target, slots) => {
+    for (const slot of slots) moved.add(slot);
+  });
   const isExempt = (slot: Slot, a: NodeId, b: NodeId): boolean =>
     (selfElecting.has(a) || selfElecting.has(b)) && (shards.get(a) === shards.get(b) || moved.has(slot));
   const look = (): void => {
+    if (scene.machines?.isBeyondGuarantees === true) return;
     const claims = new Map<string, Claim[]>();
     for (const { name, dataService } of world.members) {
       const view = dataService?.cluster?.view;

@@ -13,6 +13,7 @@ const NOTICE_LIMIT_MS = 500;
 
 export function checkStandstill(scene: Scene): void {
   const { plan } = scene;
+  // Members with `--shards` migrate no single keys.
   if (plan.kind !== 'cluster') return;
   const { nodeTimeoutMs } = plan.topology;
   /** By server: the time of its last activity, and of its last activity after a standstill. */

@@ -18,7 +18,10 @@ export function voterOf(
 export function losesVotes(plan: AnyPlan): boolean {
   const { kind, faults, trials = [] } = plan;
   const losesDisk = faults.some(
-    (fault) => fault.kind === 'replacement' || (fault.kind === 'relocation' && !fault.keepsDisk),
+    (fault) =>
+      fault.kind === 'operator' ||
+      fault.kind === 'replacement' ||
+      (fault.kind === 'relocation' && !fault.keepsDisk),
   );
   const harmsFile = faults.some((fault) => fault.kind === 'damage' && fault.file === 'state');
   return kind === 'serve' && (losesDisk || harmsFile || forgetsVotes(plan) || trials.length > 0);

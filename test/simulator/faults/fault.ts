@@ -7,6 +7,7 @@ import type { DamagedFile, Harm } from '../serve/damage.js';
 import type { FiniteLoadName } from '../serve/finite-loads.js';
 import type { GrayTrial } from '../serve/gray-faults.js';
 import type { MistakeName } from '../serve/mistakes.js';
+import type { OperatorStep } from '../serve/operator/steps.js';
 import type { SettingChange } from './settings.js';
 import type { AddressSharer } from './shared-address.js';
 
@@ -84,6 +85,10 @@ export type FaultDetail =
   | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server'; readonly shard?: number }
   /** SIGSTOP for one process of a member. */
   | { readonly kind: 'part-pause'; readonly target: string; readonly part: 'server'; readonly shard?: number }
+  /** One server of a member exchanges no data with the other servers of its shard, so it falls behind. */
+  | { readonly kind: 'lag'; readonly target: string; readonly part: 'server'; readonly shard?: number }
+  /** A step of the careless operator. Its command is interrupted after `forMs`, unless that is 0. */
+  | ({ readonly kind: 'operator'; readonly isAwaited: boolean } & OperatorStep)
   /** A member is killed, and one kind of its files is harmed. An `older` content is that of the fault's begin, and is put back at its end. */
   | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
@@ -235,10 +240,14 @@ export function losersOf(fault: FaultDetail): readonly string[] {
 export function describeFault(fault: Fault): string {
   const { atMs: _atMs, forMs, kind, ...rest } = fault;
   const details = Object.entries(rest)
-    .map(
-      ([name, value]) => `${name}=${Array.isArray(value) ? value.join(',') : String(value ?? 'all others')}`,
-    )
+    .map(([name, value]) => `${name}=${describeValue(value)}`)
     .join(' ');
   const duration = forMs === FOR_GOOD ? ' for good' : forMs > 0 ? ` for ${forMs} ms` : '';
   return `${kind} ${details}${duration}`;
+}
+
+function describeValue(value: unknown): string {
+  if (value === null) return 'all others';
+  if (Array.isArray(value)) return value.join(',');
+  return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }

@@ -125,9 +125,9 @@ export class Injection {
     return this.targets.nameOf(target);
   }
 
-  /** Begins a fault that lasts until {@link healAll}. */
-  hold(fault: Fault): void {
-    this.activate(fault);
+  /** Begins a fault that lasts until {@link healAll}, or until the result is called. Null if it is not possible now. */
+  hold(fault: Fault): Undo | null {
+    return this.activate(fault);
   }
 
   /**
@@ -172,6 +172,7 @@ export class Injection {
 
   /** Returns a function that ends the fault, once; null when the fault is not possible now. */
   private activate(fault: Fault): Undo | null {
+    this.scene.emit('fault-begins', fault);
     const undo = this.inject(fault);
     if (undo === null) return null;
     this.scene.emit('fault', fault);
@@ -324,6 +325,8 @@ export class Injection {
       case 'damage':
       case 'part-kill':
       case 'part-pause':
+      case 'lag':
+      case 'operator':
       case 'procedure':
         throw new Error(`only members of vedette serve have the fault ${fault.kind}`);
     }

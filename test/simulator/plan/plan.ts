@@ -58,7 +58,7 @@ export interface PlannedCluster {
 
 /** The members of `vedette serve`: `node-1`, `node-2`... The witness comes last, and the first three make a cluster's first shard. */
 export interface PlannedMembers {
-  readonly shape: 'three' | 'four' | 'five' | 'two' | 'witness' | 'cluster';
+  readonly shape: 'three' | 'four' | 'five' | 'six' | 'seven' | 'two' | 'witness' | 'cluster';
   /** `--shards` */
   readonly shardCount?: number;
   /** Further lines of `--config`. */
@@ -71,6 +71,20 @@ export interface PlannedMembers {
   readonly startSpreadMs: number;
   /** Whether the operator accepts a loss while members are missing, if the table lets the group wait. */
   readonly acceptsLoss: boolean;
+  /** Only in plans with a careless operator. */
+  readonly site?: PlannedSite;
+}
+
+/** The machines of a careless operator, and the data that they have before the first fault. */
+export interface PlannedSite {
+  /** The machines are in these zones in turn; 0: they have no `--zone`. */
+  readonly zoneCount: number;
+  readonly hasMembersFile: boolean;
+  /** `--maxmemory` of `node-1`, `node-2`..., also of those that are added later. */
+  readonly memoryBytes: readonly number[];
+  /** The size of some strings in all shards together, and that of one list. */
+  readonly dataBytes: number;
+  readonly collectionBytes: number;
 }
 
 export interface Workload {
@@ -202,6 +216,10 @@ export type AnyPlan = Plan | ServedPlan;
 
 export function isSharded(plan: AnyPlan): boolean {
   return plan.kind === 'serve' && plan.topology.shardCount !== undefined;
+}
+
+export function hasCarelessOperator(plan: AnyPlan): boolean {
+  return plan.kind === 'serve' && plan.topology.site !== undefined;
 }
 
 export function hasShardElections(plan: AnyPlan): boolean {

@@ -10,12 +10,29 @@ export function groupOf(name: string): string {
   return /(?:^[mr]|\/shard-)(\d+)/.exec(name)?.[1] ?? FIRST_GROUP;
 }
 
+/** As {@link groupOf}, for a server of `vedette serve`. */
+export function shardNumberOf(name: string): number {
+  return Number(groupOf(name));
+}
+
 export function isInFirstGroup(name: string): boolean {
   return groupOf(name) === FIRST_GROUP;
 }
 
-const MACHINE_COUNTS = { three: 3, four: 4, five: 5, two: 2, witness: 3, cluster: 9 } as const;
+const MACHINE_COUNTS = {
+  three: 3,
+  four: 4,
+  five: 5,
+  six: 6,
+  seven: 7,
+  two: 2,
+  witness: 3,
+  cluster: 9,
+} as const;
 export const SHARD_SIZE = 3;
+/** The careless operator lists at most so many members, and has so many machines in all. */
+export const MAX_LIST_LENGTH = 7;
+export const MAX_MACHINES = 12;
 
 export function machineName(number: number): string {
   return `node-${number}`;

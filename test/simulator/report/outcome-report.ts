@@ -1,6 +1,6 @@
 /** The report of one run as text: plan, faults, timeline and violations. */
 import { describeFault } from '../faults/fault.js';
-import { isSharded, type AnyPlan } from '../plan/plan.js';
+import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
 import type { RunOutcome } from '../run/run.js';
 import { timelineLine } from './timeline.js';
 
@@ -13,7 +13,7 @@ export function outcomeReport({
   timeline,
 }: RunOutcome): string {
   const lines = [
-    `${isSharded(plan) ? 'shards' : plan.kind} seed ${plan.seed}: ${violations.length === 0 ? 'no violation' : `violations: ${violations.length}`}`,
+    `${kindOf(plan)} seed ${plan.seed}: ${violations.length === 0 ? 'no violation' : `violations: ${violations.length}`}`,
     describePlan(plan),
     'Faults:',
     ...plan.faults.map(
@@ -26,6 +26,11 @@ export function outcomeReport({
     `Trace ${traceHash}: ${eventCount} events in ${(virtualMs / 1000).toFixed(1)} virtual seconds`,
   ];
   return `${lines.join('\n')}\n`;
+}
+
+function kindOf(plan: AnyPlan): string {
+  if (hasCarelessOperator(plan)) return 'operator';
+  return isSharded(plan) ? 'shards' : plan.kind;
 }
 
 function describePlan(plan: AnyPlan): string {

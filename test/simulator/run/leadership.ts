@@ -65,9 +65,11 @@ export function electsInShard({ plan }: Scene, { dataService }: SimulatedMember)
   return hasShardElections(plan) && dataService?.cluster?.view.electsInShard === true;
 }
 
-/** False once a shard has been plain, or has lost more data than it tolerates. Plans with `--shards` never get there. */
-export function keepsShardGuarantees({ losses, mode }: Scene): boolean {
-  return losses?.isPromiseExceeded !== true && mode.hasAlwaysPromised;
+/** False once a shard has been plain, or has lost more data than it tolerates. */
+export function keepsShardGuarantees({ losses, machines, mode }: Scene): boolean {
+  return (
+    losses?.isPromiseExceeded !== true && machines?.isBeyondGuarantees !== true && mode.hasAlwaysPromised
+  );
 }
 
 function isPlain({ dataService }: SimulatedMember): boolean {

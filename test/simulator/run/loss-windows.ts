@@ -33,6 +33,10 @@ export class LossWindows {
 
   constructor(private readonly scene: Scene) {}
 
+  get isEmpty(): boolean {
+    return this.causes.length === 0;
+  }
+
   /** Writes may have been lost from that time until now. */
   add(excuse: Excuse, fromMs = this.scene.nowMs): void {
     this.causes.push({ excuse, fromMs, untilMs: this.scene.nowMs });

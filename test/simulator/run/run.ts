@@ -6,10 +6,11 @@ import type { LogLevel } from '../../../src/base/log/logger.js';
 import { installCheckers } from '../checkers/index.js';
 import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
-import { isSharded, type AnyPlan } from '../plan/plan.js';
+import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
 import { countCoverage, type Coverage } from '../report/coverage.js';
 import { recordTimeline, type TimelineEntry } from '../report/timeline.js';
 import { MemberTopology } from '../serve/member-topology.js';
+import { OperatedTopology } from '../serve/operator/operated-topology.js';
 import { ShardedTopology } from '../serve/shards/sharded-topology.js';
 import { ServedTopology } from '../serve/served-topology.js';
 import type { RunClient } from '../workload/client.js';
@@ -69,10 +70,7 @@ export async function run(plan: AnyPlan, options: RunOptions = {}): Promise<RunO
   try {
     await new RunSequence(topology, scene).execute();
   } catch (error) {
-    scene.violate(
-      'unexpected-error',
-      error instanceof Error ? (error.stack ?? error.message) : String(error),
-    );
+    scene.violateBy(error);
   }
   for (const { atMs, rule, text } of scene.violations)
     timeline.push({ atMs, member: '', peer: '', text: `${rule}: ${text}` });
@@ -96,6 +94,7 @@ function createTopology(plan: AnyPlan, logLevel: LogLevel): SimulatedTopology {
     case 'cluster':
       return new SimulatedClusterTopology(plan, logLevel);
     case 'serve':
+      if (hasCarelessOperator(plan)) return new OperatedTopology(plan, logLevel);
       return isSharded(plan) ? new ShardedTopology(plan, logLevel) : new ServedTopology(plan, logLevel);
   }
 }
@@ -121,15 +120,15 @@ class RunSequence implements RunSteps {
     scene.isBuilt = true;
     this.clients = topology.clients(scene);
     for (const client of this.clients) client.start();
-    this.injection.schedule(faults.filter(({ isFromStart }) => !isFromStart));
-    if (!(await this.pass(scene.plan.chaosMs))) return;
+    const later = faults.filter(({ isFromStart }) => !isFromStart);
+    if (!(await (topology.play?.(later, this) ?? this.play(later)))) return;
     if (topology.endure !== undefined) {
       this.injection.endPassingFaults();
       if (!(await topology.endure(scene, this))) return;
     }
     scene.isHealed = true;
     this.injection.healAll();
-    if (!(await this.serveAgain())) return;
+    if ((await topology.recover?.(this)) === false || !(await this.serveAgain())) return;
     for (const trial of trials) if (!(await this.survive(trial))) return;
     for (const client of this.clients) client.stop();
     scene.areClientsStopped = true;
@@ -145,6 +144,11 @@ class RunSequence implements RunSteps {
       if (this.scene.violations.length > 0) return false;
     }
     return true;
+  }
+
+  private play(faults: readonly Fault[]): Promise<boolean> {
+    this.injection.schedule(faults);
+    return this.pass(this.scene.plan.chaosMs);
   }
 
   private async serveAgain(): Promise<boolean> {

@@ -10,9 +10,11 @@ import type { SlotSet } from '../../../src/cluster/view/slots.js';
 import type { FailoverEvent } from '../../../src/failover/events.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { BeforeRepliesRank } from '../../../src/engine/server/before-replies.js';
+import type { Command } from '../commands/command-line.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';
-import { isSharded, type AnyPlan } from '../plan/plan.js';
+import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
+import { OperatedGroup } from '../serve/operator/operated-group.js';
 import { ServedGroup } from '../serve/served-group.js';
 import type { ServedMachines } from '../serve/served-machines.js';
 import { ShardedGroup } from '../serve/shards/sharded-group.js';
@@ -92,11 +94,17 @@ export interface SceneEvents {
   /** An operator has completed this stage of a slot move. */
   'slot-move': (stage: SlotMoveStage) => void;
   /** With `--shards`: a server on one machine has begun to move whole slots to a server on the other. */
-  'slots-leaving': (source: string, target: string) => void;
+  'slots-leaving': (source: string, target: string, slots: SlotSet) => void;
   /** A node has taken whole slots from another one. */
   'slots-taken': (member: SimulatedMember, slots: SlotSet) => void;
   /** All sentinels have been replaced, so their epochs begin at 0. */
   'epochs-restarted': () => void;
+  /** A fault is about to begin, if it is possible now. */
+  'fault-begins': (fault: Fault) => void;
+  /** An operator has started a command. */
+  command: (command: Command) => void;
+  /** A server is about to lead its durable group without the writes that it lacks. */
+  'loss-accepted': (member: SimulatedMember) => void;
   /** A fault has begun. */
   fault: (fault: Fault) => void;
   /** A server has confirmed a CONFIG SET of the operator's tool. */
@@ -130,7 +138,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly losses: DataLosses | null;
   /** Only under `vedette serve`. */
   readonly machines: ServedMachines | null;
-  /** The same object, except with `--shards`. */
+  /** The same object, except with `--shards` or a careless operator. */
   readonly served: ServedGroup | null;
   readonly mode: DurableMode;
   /** The write that was acknowledged last; null before the first one. */
@@ -165,7 +173,13 @@ export class Scene extends EventEmitter<SceneEvents> {
         this.emit('turn', member, service),
       );
       service.replication.rewind.listeners.push(() => this.emit('rewinding', member));
-      // Snapshots have no event for their begin, so the method is wrapped.
+      // These have no events, so their methods are wrapped.
+      const { group } = service.replication;
+      const acceptLoss = group.acceptLoss.bind(group);
+      group.acceptLoss = () => {
+        this.emit('loss-accepted', member);
+        acceptLoss();
+      };
       const { snapshots } = service.persistence;
       const begin = snapshots.begin.bind(snapshots);
       snapshots.begin = (receiver, version, backLengths) => {
@@ -179,8 +193,9 @@ export class Scene extends EventEmitter<SceneEvents> {
     world.onStartFailure = (member, problem) => this.startFailed(member, problem);
     this.histories = new Histories(this);
     const isServed = plan.kind === 'serve' && servedWorld !== null;
-    this.served = isServed && !isSharded(plan) ? new ServedGroup(this, servedWorld, plan.topology) : null;
-    this.machines = isServed ? (this.served ?? new ShardedGroup(this, servedWorld, plan.topology)) : null;
+    const Group = hasCarelessOperator(plan) ? OperatedGroup : isSharded(plan) ? ShardedGroup : ServedGroup;
+    this.machines = isServed ? new Group(this, servedWorld, plan.topology) : null;
+    this.served = this.machines instanceof ServedGroup ? this.machines : null;
     this.losses = plan.durability === undefined || isServed ? null : new DataLosses(this, plan.durability);
     this.mode = new DurableMode(this);
     this.on('acknowledged', (write) => (this.latestWrite = write));
@@ -203,6 +218,11 @@ export class Scene extends EventEmitter<SceneEvents> {
     if (this.isHealed && !this.troubledMachines.has(member.host.name))
       this.violate('recovery', `${member.name} cannot start: ${problem}`);
     else this.emit('noted', `${member.name} cannot start: ${problem}`);
+  }
+
+  /** Records an exception that nothing has handled. */
+  violateBy(error: unknown): void {
+    this.violate('unexpected-error', error instanceof Error ? (error.stack ?? error.message) : String(error));
   }
 
   /** Records that a rule was broken. */

@@ -1,5 +1,5 @@
 /** The interface of a run to its topology, for all kinds of topologies. */
-import type { Procedure } from '../faults/fault.js';
+import type { Fault, Procedure } from '../faults/fault.js';
 import type { Injection, Operators } from '../faults/injection.js';
 import type { RunClient } from '../workload/client.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
@@ -22,6 +22,10 @@ export interface SimulatedTopology extends Operators {
   build(scene: Scene): void | Promise<void>;
   /** Only for a topology whose operator runs commands, because their promises must settle while time passes. */
   advance?(ms: number): Promise<void>;
+  /** Only for a topology that decides itself when each fault begins. */
+  play?(faults: readonly Fault[], steps: RunSteps): Promise<boolean>;
+  /** The operator's work after all faults have ended. */
+  recover?(steps: RunSteps): Promise<boolean>;
   /** The step between the end of the passing faults and the end of those that are for good. */
   endure?(scene: Scene, steps: RunSteps): Promise<boolean>;
   perform?(procedure: Procedure, scene: Scene, steps: RunSteps): boolean | Promise<boolean>;

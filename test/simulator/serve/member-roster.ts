@@ -1,7 +1,7 @@
 /** The operator's list of members and password, and the command line that follows from them. */
 import { knobLines } from '../plan/knobs.js';
-import { eventLines, integrityLines, type ServedPlan } from '../plan/plan.js';
-import { machineName, machinesOf, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
+import { eventLines, integrityLines, type PlannedSite, type ServedPlan } from '../plan/plan.js';
+import { machineName, machinesOf, MAX_MACHINES, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from './served-world.js';
 
 export class MemberRoster {
@@ -10,6 +10,8 @@ export class MemberRoster {
   witnesses: readonly string[];
   readonly isCluster: boolean;
   private machineCount: number;
+  /** By machine: `--maxmemory`, if the plan has it. */
+  private readonly memoryBytes: Map<string, number>;
 
   constructor(
     private readonly world: ServedWorld,
@@ -21,6 +23,9 @@ export class MemberRoster {
     this.members = machines.filter((name) => !this.witnesses.includes(name));
     this.isCluster = plan.topology.shape === 'cluster';
     this.machineCount = machines.length;
+    this.memoryBytes = new Map(
+      plan.topology.site?.memoryBytes.map((bytes, index) => [machineName(index + 1), bytes]),
+    );
     this.password = PASSWORD;
   }
 
@@ -34,6 +39,21 @@ export class MemberRoster {
 
   set password(password: string) {
     this.world.parts.clientPassword = password;
+  }
+
+  /** How many more machines the careless operator has. */
+  get spareCount(): number {
+    return MAX_MACHINES - this.machineCount;
+  }
+
+  /** Gives one machine, or else all, the memory of `node-1` at least. Returns whether any had less. */
+  raiseMemory(only?: string): boolean {
+    const wantedBytes = this.memoryBytes.get(machineName(1)) ?? 0;
+    const small = [...this.memoryBytes].filter(
+      ([host, bytes]) => host === (only ?? host) && bytes < wantedBytes,
+    );
+    for (const [host] of small) this.memoryBytes.set(host, wantedBytes);
+    return small.length > 0;
   }
 
   newMachines(count: number): string[] {
@@ -56,6 +76,7 @@ export class MemberRoster {
       ...(isCluster
         ? { zone: `zone-${index % SHARD_SIZE}`, shardLabel: `shard-${Math.floor(index / SHARD_SIZE)}` }
         : {}),
+      ...(topology.site && this.siteOptionsOf(host, topology.site)),
       downAfterMs: topology.downAfterMs,
       watchesMachines: topology.watchesMachines,
       clock: clocks.get(host),
@@ -71,5 +92,14 @@ export class MemberRoster {
 
   start(host: string): void {
     this.world.start(host, this.optionsOf(host), [this.password]);
+  }
+
+  private siteOptionsOf(host: string, { zoneCount, hasMembersFile }: PlannedSite): Partial<ServedOptions> {
+    const index = [...this.memoryBytes.keys()].indexOf(host);
+    return {
+      hasMembersFile,
+      maxMemoryBytes: this.memoryBytes.get(host),
+      zone: zoneCount === 0 ? '' : `zone-${index % zoneCount}`,
+    };
   }
 }

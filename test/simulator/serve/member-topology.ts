@@ -11,6 +11,7 @@ import type { Scene } from '../run/scene.js';
 import type { SimulatedTopology } from '../run/topology.js';
 import { AdministeringClient } from '../workload/administering-client.js';
 import type { RunClient } from '../workload/client.js';
+import { LocalClient } from '../workload/local-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import { MemberRoster } from './member-roster.js';
@@ -26,7 +27,7 @@ export abstract class MemberTopology implements SimulatedTopology {
   readonly recoveryLimitMs = 45_000;
   protected readonly roster: MemberRoster;
   protected scene: Scene | null = null;
-  protected injection: Injection | null = null;
+  protected injection: ServedInjection | null = null;
   private proxyClients: ProxyClients | null = null;
   protected abstract readonly group: ServedMachines;
 
@@ -141,16 +142,13 @@ export abstract class MemberTopology implements SimulatedTopology {
     return [...direct, ...this.proxyClients.pipelining];
   }
 
-  protected findReplicationProblem(hosts: readonly string[], shard?: number): string | null {
-    const servers = hosts.flatMap((host) => this.served.serverOf(host, shard)?.replication ?? []);
-    if (servers.length < hosts.length) return `not all of ${hosts.join()} have a server`;
-    const masters = servers.filter(({ role }) => role === null);
-    if (masters.length !== 1) return `${masters.length} of ${hosts.join()} are masters`;
-    const { identity, offset } = masters[0].history;
-    const behind = servers.findIndex(
-      ({ role, history }) =>
-        role?.link.isUp === false || history.identity.replid !== identity.replid || history.offset !== offset,
-    );
-    return behind < 0 ? null : `${hosts[behind]} does not have the whole stream of its master`;
+  protected startLocalClients(scene: Scene): void {
+    const { group, served } = this;
+    // A witness has no proxy.
+    const copies = group.machines.filter(({ isWitness }) => !isWitness);
+    group.localClients = copies.map(({ name }) => new LocalClient(served, name));
+    group.onLook.push(() => {
+      if (!scene.isHealed) for (const client of group.localClients) client.write();
+    });
   }
 }

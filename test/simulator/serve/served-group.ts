@@ -6,7 +6,6 @@ import type { PlannedMembers } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, witnessesOf } from '../plan/server-names.js';
 import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
-import type { LocalClient } from '../workload/local-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { ExcusedLosses } from './excused-losses.js';
 import { mustServe, mustServeApart } from './majority-table.js';
@@ -21,7 +20,6 @@ export class ServedGroup extends ServedMachines {
   readonly losses: ExcusedLosses;
   /** The clients that write. */
   writers: readonly string[] = [];
-  localClients: readonly LocalClient[] = [];
   private group: readonly WatchedMachine[] = [];
   /** The other shards of a cluster. The clients' shard must serve without them. */
   private bystanders: readonly WatchedMachine[] = [];

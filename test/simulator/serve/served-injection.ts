@@ -2,6 +2,7 @@
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Fault, Undo } from '../faults/fault.js';
 import { Injection, type Operators } from '../faults/injection.js';
+import { PROXY } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import { DAMAGED_FILES, damageFiles, readFiles, writeFiles, type DamagedFile, type Harm } from './damage.js';
 import type { ServedMachines } from './served-machines.js';
@@ -44,6 +45,11 @@ export class ServedInjection extends Injection {
   override findProblem(): string | null {
     const [stopping] = this.stops.keys();
     return stopping === undefined ? null : `${stopping.name} is stopping`;
+  }
+
+  /** Whether a fault keeps the machine's member from starting. */
+  keepsDown(name: string): boolean {
+    return (this.holds.get(name) ?? 0) > 0;
   }
 
   /** The end of each fault starts its machine. */
@@ -100,7 +106,18 @@ export class ServedInjection extends Injection {
           process.pause();
           return whileCounted(machine, 'standstills', () => process.resume());
         });
+      case 'lag':
+        return this.onRunning(fault.target, (machine) => {
+          const serverOn = ({ name }: WatchedMachine): string => processName(name, fault.part, fault.shard);
+          const others = group.machines.filter((other) => other !== machine).map(serverOn);
+          return whileCounted(
+            machine,
+            'standstills',
+            world.virtualWorld.network.partition(serverOn(machine), others),
+          );
+        });
       case 'pause':
+        if (fault.target === PROXY) return this.pauseSidecar();
         return this.onRunning(fault.target, (machine) => {
           const processes = this.processesOf(machine).filter(({ isPaused }) => !isPaused);
           for (const process of processes) process.pause();
@@ -143,6 +160,13 @@ export class ServedInjection extends Injection {
     }
   }
 
+  private pauseSidecar(): Undo | null {
+    const process = this.world.virtualWorld.process(PROXY);
+    if (process === null) return null;
+    process.pause();
+    return () => process.resume();
+  }
+
   private cutPower(machine: WatchedMachine, torn: boolean): Undo {
     this.group.notePowerLoss(machine);
     return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
@@ -159,7 +183,7 @@ export class ServedInjection extends Injection {
         change();
         if (file === 'configuration') return;
         scene.troubledMachines.add(name);
-        scene.on('started', (part) => part.name === name && scene.troubledMachines.delete(name));
+        scene.on('started', (part) => part.host.name === name && scene.troubledMachines.delete(name));
       };
       return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
     };
@@ -192,7 +216,7 @@ export class ServedInjection extends Injection {
   ): Undo | null {
     const { group } = this;
     const keepsData = (other: WatchedMachine): boolean =>
-      other !== machine && !other.isWitness && other.state !== 'empty';
+      other !== machine && !other.isWitness && other.state !== 'empty' && this.world.machines.has(other.name);
     if (!group.machines.includes(machine) || !group.machines.some(keepsData) || machine.diskFaults > 0)
       return null;
     return this.keepDown(machine.name, () => {
@@ -225,7 +249,7 @@ export class ServedInjection extends Injection {
   private startMember(name: string): void {
     const { world, group } = this;
     const isStopping = [...this.stops.keys()].some((machine) => machine.name === name);
-    if (world.isRunning(name) || isStopping || (this.holds.get(name) ?? 0) > 0) return;
+    if (world.isRunning(name) || isStopping || this.keepsDown(name)) return;
     group.noteChange();
     this.failedMs.delete(name);
     this.scene.emit('noted', `the member of ${name} starts`);

@@ -2,6 +2,7 @@
 import type { PlannedMembers } from '../plan/plan.js';
 import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
+import type { LocalClient } from '../workload/local-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import type { ServedWorld } from './served-world.js';
 import type { WatchedMachine } from './watched-machine.js';
@@ -19,6 +20,9 @@ export abstract class ServedMachines {
   /** While links are slow, clients may give up before a working group answers. */
   slowLinks = 0;
   nameOutages = 0;
+  localClients: readonly LocalClient[] = [];
+  /** A shard has lost more data than it tolerates, or an operator has given some up. Only a careless operator's plans get there. */
+  isBeyondGuarantees = false;
   /** Those that keep the clients' keys. */
   abstract readonly machines: readonly WatchedMachine[];
 
@@ -36,6 +40,8 @@ export abstract class ServedMachines {
   abstract noteDiskLoss(machine: WatchedMachine): void;
   /** Why this acknowledged write may be missing; null if it must exist. */
   abstract excuseOf(write: Write): Excuse | null;
+  /** The members at which a local client must be able to write now. */
+  abstract findCore(): string[];
   /** The facts and the members' own words, for the text of a violation. */
   abstract describe(): string;
 

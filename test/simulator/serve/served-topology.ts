@@ -6,10 +6,10 @@ import type { Scene } from '../run/scene.js';
 import type { RunSteps } from '../run/topology.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient } from '../workload/cluster-client.js';
-import { LocalClient } from '../workload/local-client.js';
 import { MemberClient } from '../workload/member-client.js';
 import { perform } from './procedures/perform.js';
 import { Steps } from './procedures/steps.js';
+import { findReplicationProblem } from './replication-problem.js';
 import type { ServedGroup } from './served-group.js';
 import { MemberTopology } from './member-topology.js';
 
@@ -89,7 +89,7 @@ export class ServedTopology extends MemberTopology {
     const { roster } = this;
     const size = roster.isCluster ? SHARD_SIZE : roster.members.length;
     for (let first = 0; first < roster.members.length; first += size) {
-      const problem = this.findReplicationProblem(roster.members.slice(first, first + size));
+      const problem = findReplicationProblem(this.served, roster.members.slice(first, first + size));
       if (problem !== null) return problem;
     }
     return null;
@@ -109,16 +109,6 @@ export class ServedTopology extends MemberTopology {
     const group = this.scene?.served ?? null;
     if (group === null) throw new Error('the run has not begun');
     return group;
-  }
-
-  private startLocalClients(scene: Scene): void {
-    const { group, served } = this;
-    // A witness has no proxy.
-    const copies = group.machines.filter(({ isWitness }) => !isWitness);
-    group.localClients = copies.map(({ name }) => new LocalClient(served, name));
-    group.onLook.push(() => {
-      if (!scene.isHealed) for (const client of group.localClients) client.write();
-    });
   }
 
   /** Runs the command that a member's note names, if there is one. */

@@ -11,6 +11,8 @@ export const PROBER = 'prober';
 const KEYS_OF_A_TAG = 8;
 const DELETE_SHARE = 0.4;
 const THINK_MS = 3;
+/** A command costs the members of `vedette serve` more. */
+const SERVED_THINK_MS = 30;
 const CALM_THINK_MS = 50;
 
 /** A key and the values that a read may return. Null stands for a missing key. */
@@ -33,7 +35,8 @@ export class KeyProber implements ClientLoop {
   start(): void {
     const { process, scene } = this.parts;
     if (this.isStopped) return;
-    this.timer = process.timers.after(scene.isHealed ? CALM_THINK_MS : THINK_MS, () => this.act());
+    const thinkMs = scene.plan.kind === 'serve' ? SERVED_THINK_MS : THINK_MS;
+    this.timer = process.timers.after(scene.isHealed ? CALM_THINK_MS : thinkMs, () => this.act());
   }
 
   stop(): void {

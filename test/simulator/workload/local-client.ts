@@ -5,7 +5,7 @@ import { addressOf, parseMemberName } from '../../../src/member/model/member-lis
 import { PASSWORD, type ServedWorld } from '../serve/served-world.js';
 
 /** In a cluster this key is in the first shard. */
-const KEY = 'local{b}';
+export const LOCAL_KEY = 'local{b}';
 const PATIENCE_MS = 60_000;
 
 export class LocalClient {
@@ -33,7 +33,7 @@ export class LocalClient {
     if (this.connection?.isClosed !== false) this.connection = this.connect(this.process);
     const { connection } = this;
     this.isWaiting = true;
-    connection.ask(['SET', KEY, host], (_error, reply) => {
+    connection.ask(['SET', LOCAL_KEY, host], (_error, reply) => {
       this.isWaiting = false;
       if (reply === 'OK') this.servedMs = world.nowMs;
       else connection.close();

@@ -20,7 +20,7 @@ import { partialCuts, trials } from './partial-cuts.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { rewinds } from './rewinds.js';
-import { MACHINE_FAMILIES, SERVED_FAMILIES } from './served.js';
+import { defaultTimes, MACHINE_FAMILIES, SERVED_FAMILIES } from './served.js';
 import { modeChanges, settings } from './settings.js';
 import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
@@ -71,6 +71,8 @@ const SHARDED_FAMILIES: readonly Family<ServedPlan>[] = [
   oldAge,
 ];
 
+const CARELESS_FAMILIES: readonly Family<ServedPlan>[] = [defaultTimes, oldAge];
+
 export const FAMILY_NAMES: readonly string[] = [
   ...new Set([...FAMILIES, ...MEMBER_FAMILIES, ...SHARDED_FAMILIES].map(({ name }) => name)),
 ];
@@ -88,6 +90,11 @@ export function withServedOperator(plan: ServedPlan, chosen: readonly string[] =
 /** As {@link withOperator}, for members with `--shards`. */
 export function withShardedOperator(plan: ServedPlan, chosen: readonly string[] = ['random']): ServedPlan {
   return withFamilies(plan, SHARDED_FAMILIES, chosen);
+}
+
+/** As {@link withOperator}, for members with a careless operator. */
+export function withCarelessOperator(plan: ServedPlan, chosen: readonly string[] = ['random']): ServedPlan {
+  return withFamilies(plan, CARELESS_FAMILIES, chosen);
 }
 
 function withFamilies<Kind extends AnyPlan>(

@@ -295,7 +295,7 @@ const pauses: Family<ServedPlan> = {
 };
 
 /** The members have no `--down-after`. */
-const defaultTimes: Family<ServedPlan> = {
+export const defaultTimes: Family<ServedPlan> = {
   name: 'default-times',
   share: 0.3,
   add: (plan) => ({
@@ -335,5 +335,6 @@ export const MACHINE_FAMILIES: readonly Family<ServedPlan>[] = [
   formations,
   proxy,
   administration,
+  pauses,
   knobs,
 ];

@@ -10,11 +10,14 @@ import type { PlannedMembers } from '../../plan/plan.js';
 import { groupOf, machinesOf, PROXY } from '../../plan/server-names.js';
 import type { Excuse } from '../../run/loss-windows.js';
 import type { Scene } from '../../run/scene.js';
+import { LOCAL_KEY } from '../../workload/local-client.js';
 import type { Write } from '../../workload/write-ledger.js';
 import type { SimulatedMember } from '../../world/simulated-member.js';
 import { KEEPING_UP_MS, ServedMachines } from '../served-machines.js';
 import type { ServedWorld } from '../served-world.js';
 import { WatchedMachine } from '../watched-machine.js';
+import { hasLoaded } from '../write-copies.js';
+import { SlotOwners } from './slot-owners.js';
 
 const EXCUSE: Excuse = 'power failure with everysec';
 
@@ -22,15 +25,19 @@ export class ShardedGroup extends ServedMachines {
   readonly machines: readonly WatchedMachine[];
   /** The newest one that any member has committed. */
   layout: ShardedLayout | null = null;
-  /** The machines that have lost power before they had certainly synced the write. */
+  readonly slotOwners: SlotOwners;
+  /** The writes that a machine had not certainly synced when it lost power. */
+  private readonly unsynced = new Set<Write>();
+  /** The machines that may have lost the write, with their power or with their disk. */
   private readonly losers = new Map<Write, Set<WatchedMachine>>();
   /** By server: the layout version that added its shard. */
   private readonly generations = new Map<string, number>();
   private readonly removedServers = new Set<string>();
 
-  constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
+  constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers, names = machinesOf(plan)) {
     super(scene, world, plan);
-    this.machines = machinesOf(plan).map((name) => new WatchedMachine(world, name, false));
+    this.machines = names.map((name) => new WatchedMachine(world, name, false));
+    this.slotOwners = new SlotOwners(scene);
     scene.on('ending', ({ host }) => this.machineOf(host.name)?.followSyncs(false));
   }
 
@@ -41,14 +48,16 @@ export class ShardedGroup extends ServedMachines {
   notePowerLoss(machine: WatchedMachine): void {
     const { scene } = this;
     const { syncedUntilMs } = machine;
-    for (const server of this.serversOn(machine))
+    for (const server of this.serversOn(machine.name))
       if (!hasLoaded(server)) scene.emit('files-lost', server.name, 'unsynced');
     if (this.plan.persistence === 'aof-always') return;
     machine.doubt();
     machine.lostPowerMs = scene.nowMs;
-    for (const write of scene.writes.all)
-      if ((write.acknowledgedMs ?? Infinity) >= syncedUntilMs)
-        this.losers.set(write, new Set(this.losers.get(write)).add(machine));
+    for (const write of scene.writes.all) {
+      if ((write.acknowledgedMs ?? Infinity) < syncedUntilMs) continue;
+      this.unsynced.add(write);
+      this.addLoser(write, machine);
+    }
     if (this.machines.every((other) => other === machine || other.lostPowerMs < syncedUntilMs)) return;
     scene.lossWindows.add(EXCUSE);
     scene.operations.closeKeys(scene.nowMs);
@@ -56,38 +65,46 @@ export class ShardedGroup extends ServedMachines {
     scene.emit('counted', 'moments at which writes may be lost');
   }
 
-  /** No other machine of such a plan loses data (plan/draw-sharded-plan.ts), so this excuses nothing. */
+  /** Lost disks alone excuse nothing, because the shard must then wait for the operator. */
   noteDiskLoss(machine: WatchedMachine): void {
-    for (const { name } of this.serversOn(machine)) this.scene.emit('files-lost', name, 'all');
+    for (const { name } of this.serversOn(machine.name)) this.scene.emit('files-lost', name, 'all');
+    for (const write of this.scene.writes.all) this.addLoser(write, machine);
     machine.empty();
+    machine.hasLostDisk = true;
   }
 
   excuseOf(write: Write): Excuse | null {
-    return (this.losers.get(write)?.size ?? 0) > 1 ? EXCUSE : null;
+    return this.unsynced.has(write) && this.losers.get(write)!.size > 1 ? EXCUSE : null;
   }
 
-  /** Whether all machines of the shard but one work, have lost nothing, and reach each other and the sidecar proxy. */
-  mustServe(shard: NamedShard): boolean {
-    if (this.slowLinks > 0 || this.nameOutages > 0) return false;
-    const hosts = hostsOf(shard).flatMap((name) => this.machineOf(shortName(name)) ?? []);
-    return hosts.some((missing) => {
-      const present = hosts.filter((each) => each !== missing);
-      const parties = [PROXY, ...present.map(({ name }) => name)];
-      return present.every(
-        ({ name, isUp, state }) =>
-          isUp && state === 'whole' && parties.every((other) => this.areLinked(name, other)),
-      );
-    });
+  /** Whether the key's shard must take writes through the sidecar proxy. A slot in transit needs both shards. */
+  mustServe(key: string): boolean {
+    const needed = this.shardsNeededFor(key);
+    return needed.length > 0 && needed.every((shard) => this.findMajority(shard, [PROXY]) !== null);
+  }
+
+  findCore(): string[] {
+    const [shard, ...others] = this.shardsNeededFor(LOCAL_KEY);
+    if (shard === undefined || others.length > 0) return [];
+    const running = hostsOf(shard)
+      .map(shortName)
+      .filter((name) => this.world.isRunning(name));
+    return (this.findMajority(shard, []) ?? []).filter((name) =>
+      running.every((other) => this.areLinked(name, other)),
+    );
   }
 
   describe(): string {
     const lines = this.machines.flatMap(({ name, state }) => {
-      if (!this.world.isRunning(name)) return `${name} (${state}) does not run`;
-      const { isReady, notes, group, servers = [] } = this.world.machine(name).member!.report;
-      return [
-        `${name} (${state}) ${JSON.stringify({ isReady, layout: group?.layout?.version, notes })}`,
-        ...servers.map(({ shard, server }) => `  ${shard.number}: ${JSON.stringify(server)}`),
-      ];
+      if (!this.world.machines.has(name)) return [];
+      if (!this.world.isRunning(name))
+        return `${name} (${state}) does not run ${this.world.machine(name).failure?.message ?? ''}`;
+      const facts = {
+        isReady: this.world.isReady(name),
+        layout: this.layoutAt(name)?.version,
+        notes: this.world.notesOf(name),
+      };
+      return [`${name} (${state}) ${JSON.stringify(facts)}`, ...this.serversOn(name).flatMap(describeServer)];
     });
     return ['', JSON.stringify(this.shards), ...lines].join('\n  ');
   }
@@ -95,25 +112,63 @@ export class ShardedGroup extends ServedMachines {
   protected follow(): void {
     const { world } = this;
     for (const machine of this.machines) {
-      const report = world.isRunning(machine.name) ? world.machine(machine.name).member?.report : undefined;
-      const layout = shardedLayoutOf(report?.group ?? null);
+      const layout = this.layoutAt(machine.name);
       if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.layout = layout;
-      const servers = report?.servers ?? [];
       if (layout !== null) this.noteRemovals(machine, layout);
-      const works = machine.isUp && this.serversOn(machine).filter(hasLoaded).length === servers.length;
+      const placedCount = layout?.shards.filter((shard) => isOn(shard, machine.name)).length ?? 1;
+      const loaded = this.serversOn(machine.name).filter(hasLoaded);
+      const works = machine.isUp && loaded.length === placedCount;
       machine.followSyncs(works);
-      // A member that wrongly reports this only makes the rules stricter.
-      const keepsUp = works && report?.isReady === true && servers.every(({ server }) => server?.counts);
+      // A server that wrongly believes this only makes the rules stricter.
+      const keepsUp =
+        works &&
+        world.isReady(machine.name) &&
+        loaded.every(({ dataService }) => dataService!.replication.group.counts);
       machine.keepingUpSinceMs = keepsUp ? (machine.keepingUpSinceMs ?? world.nowMs) : null;
       if (world.nowMs - (machine.keepingUpSinceMs ?? Infinity) >= KEEPING_UP_MS) machine.state = 'whole';
     }
+    this.slotOwners.update();
+  }
+
+  protected serversOn(machine: string): SimulatedMember[] {
+    return this.world.parts.members.filter(({ host }) => host.name === machine);
+  }
+
+  private layoutAt(machine: string): ShardedLayout | null {
+    const { world } = this;
+    return world.isRunning(machine)
+      ? shardedLayoutOf(world.machine(machine).member?.report.group ?? null)
+      : null;
+  }
+
+  private shardsNeededFor(key: string): NamedShard[] {
+    const numbers = this.slotOwners.shardsNeededFor(key);
+    return this.shards.filter(({ number }) => numbers.has(number));
+  }
+
+  /** All machines of the shard but one, if they work, have lost nothing, and reach each other and these clients. */
+  private findMajority(shard: NamedShard, clients: readonly string[]): string[] | null {
+    if (this.slowLinks > 0 || this.nameOutages > 0) return null;
+    const hosts = hostsOf(shard).flatMap((name) => this.machineOf(shortName(name)) ?? []);
+    for (const missing of hosts) {
+      const present = hosts.filter((each) => each !== missing);
+      const names = present.map(({ name }) => name);
+      const serves = ({ name, isUp, state }: WatchedMachine): boolean =>
+        isUp && state === 'whole' && [...clients, ...names].every((other) => this.areLinked(name, other));
+      if (present.every(serves)) return names;
+    }
+    return null;
+  }
+
+  private addLoser(write: Write, machine: WatchedMachine): void {
+    this.losers.set(write, new Set(this.losers.get(write)).add(machine));
   }
 
   /** A member deletes the files of the shards that its layout no longer places on it. */
   private noteRemovals(machine: WatchedMachine, { shards }: ShardedLayout): void {
-    for (const { name, isRunning } of this.serversOn(machine)) {
+    for (const { name, isRunning } of this.serversOn(machine.name)) {
       const shard = shards.find(({ number }) => String(number) === groupOf(name));
-      const isPlacedHere = shard !== undefined && hostsOf(shard).map(shortName).includes(machine.name);
+      const isPlacedHere = shard !== undefined && isOn(shard, machine.name);
       const since = isPlacedHere ? shard.since : null;
       if (since !== (this.generations.get(name) ?? since)) this.removedServers.add(name);
       if (since === null) this.generations.delete(name);
@@ -121,12 +176,22 @@ export class ShardedGroup extends ServedMachines {
       if (!isRunning && this.removedServers.delete(name)) this.scene.emit('files-lost', name, 'all');
     }
   }
-
-  private serversOn({ name }: WatchedMachine): SimulatedMember[] {
-    return this.world.parts.members.filter(({ host }) => host.name === name);
-  }
 }
 
-function hasLoaded({ dataService }: SimulatedMember): boolean {
-  return dataService?.server.persistenceStatus.loading === null;
+function isOn(shard: NamedShard, machine: string): boolean {
+  return hostsOf(shard).map(shortName).includes(machine);
+}
+
+function describeServer({ name, dataService }: SimulatedMember): string[] {
+  if (dataService === null) return [];
+  const { replication, cluster } = dataService;
+  const { stateName, counts, promised, wait } = replication.group;
+  const facts = {
+    counts,
+    term: promised.number,
+    offset: replication.history.offset,
+    slots: cluster?.view.myself.slots.size,
+    wait: wait?.reason,
+  };
+  return [`  ${name} ${stateName} ${JSON.stringify(facts)}`];
 }

@@ -9,7 +9,9 @@ import { decryptor, encryptor } from './age.js';
 import { FolderStorage } from './folder.js';
 import { S3Storage } from './s3.js';
 
-export function withStorage(platform: Platform): StoragePlatform {
+/** A platform that has its own storages, as a simulated one, keeps them. */
+export function withStorage(platform: Platform | StoragePlatform): StoragePlatform {
+  if ('storage' in platform) return platform;
   const storage: StorageAccess = {
     folder: (path) => new FolderStorage(platform.disk.absolutePath(path), platform),
     bucket: (url, ending) => new S3Storage(platform, url, ending),

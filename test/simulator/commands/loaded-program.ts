@@ -1,0 +1,24 @@
+/**
+ * The `vedette` command, with the modules that it would load on demand. Reading a module takes real time, so the first run
+ * of a process would differ from later ones. test/simulation/careless-operator.test.ts checks that the list is complete.
+ */
+import '../../../src/apps/vedette/backup/backup.js';
+import '../../../src/apps/vedette/backup/backups.js';
+import '../../../src/apps/vedette/backup/restore.js';
+import '../../../src/apps/vedette/reshard/reshard.js';
+import '../../../src/apps/vedette/serve/access-orders.js';
+import '../../../src/apps/vedette/serve/first-reports.js';
+import '../../../src/apps/vedette/serve/member-access.js';
+import '../../../src/apps/vedette/serve/orders.js';
+import '../../../src/apps/vedette/status/history.js';
+import '../../../src/apps/vedette/status/load.js';
+import '../../../src/apps/vedette/status/status.js';
+import '../../../src/apps/vedette/status/watch.js';
+import '../../../src/apps/vedette/verify/resync.js';
+import '../../../src/apps/vedette/verify/verify.js';
+import '../../../src/operations/backup/following/index.js';
+import '../../../src/operations/backup/restoring/replayed-server.js';
+import '../../../src/operations/backup/rewriting.js';
+import '../../../src/operations/backup/taking/moving-slots.js';
+
+export { runVedette } from '../../../src/apps/vedette/program.js';

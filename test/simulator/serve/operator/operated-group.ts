@@ -1,0 +1,79 @@
+/** The ground truth about a group with a careless operator. Its faults may exceed the guarantees, and its machines change. */
+import { hostsOf } from '../../../../src/member/model/layout.js';
+import { shortName } from '../../../../src/member/model/member-list.js';
+import type { PlannedMembers } from '../../plan/plan.js';
+import { MAX_MACHINES, machineName, PROXY, shardNumberOf } from '../../plan/server-names.js';
+import type { Excuse } from '../../run/loss-windows.js';
+import type { Scene } from '../../run/scene.js';
+import type { Write } from '../../workload/write-ledger.js';
+import type { ServedWorld } from '../served-world.js';
+import { ShardedGroup } from '../shards/sharded-group.js';
+import type { WatchedMachine } from '../watched-machine.js';
+import { AcceptedLosses } from './accepted-losses.js';
+
+export class OperatedGroup extends ShardedGroup {
+  readonly acceptedLosses: AcceptedLosses;
+  /** The operator has taken a step that may stop a shard with a majority, such as a restart with another list. */
+  isDisturbed = false;
+  /** By server: how far it has come in its shard's history. A master is ahead of a replica at the same offset. */
+  private readonly progress = new Map<string, number>();
+
+  constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
+    const names = Array.from({ length: MAX_MACHINES }, (_, index) => machineName(index + 1));
+    super(scene, world, plan, names);
+    this.acceptedLosses = new AcceptedLosses(scene, this.slotOwners);
+    scene.on('turn', ({ name }, { replication: { history, role } }) =>
+      this.progress.set(name, history.offset + (role === null ? 0.5 : 0)),
+    );
+    scene.on('files-lost', (name, which) => which === 'all' && this.progress.delete(name));
+    scene.on('loss-accepted', () => (this.isBeyondGuarantees = true));
+    scene.on('command', ({ args }) => (this.isBeyondGuarantees ||= args[0] === 'restore'));
+  }
+
+  override notePowerLoss(machine: WatchedMachine): void {
+    super.notePowerLoss(machine);
+    this.isBeyondGuarantees ||= this.machines.some((other) => other !== machine && other.state === 'empty');
+  }
+
+  override noteDiskLoss(machine: WatchedMachine): void {
+    super.noteDiskLoss(machine);
+    this.isBeyondGuarantees ||= this.machines.some((other) => other !== machine && other.state !== 'whole');
+  }
+
+  override excuseOf(write: Write): Excuse | null {
+    return this.acceptedLosses.has(write) ? 'accept-loss' : super.excuseOf(write);
+  }
+
+  override mustServe(key: string): boolean {
+    const isSidecarPaused = this.world.virtualWorld.process(PROXY)?.isPaused === true;
+    return !this.isDisturbed && !this.isBeyondGuarantees && !isSidecarPaused && super.mustServe(key);
+  }
+
+  /**
+   * The machines of a shard, or of the last one if there are fewer. Those with the most data come first.
+   * @param members the machines of a group without shards
+   */
+  rankedHostsOf(number: number, members: readonly string[]): { shard?: number; hosts: string[] } {
+    const shard = this.shards.find((each) => each.number === number) ?? this.shards.at(-1);
+    const progressOf = (host: string): number => {
+      const server = this.serversOn(host).find(({ name }) => shardNumberOf(name) === (shard?.number ?? 1));
+      return this.progress.get(server?.name ?? '') ?? -1;
+    };
+    const hosts = shard === undefined ? members : hostsOf(shard).map(shortName);
+    return { shard: shard?.number, hosts: hosts.toSorted((a, b) => progressOf(b) - progressOf(a)) };
+  }
+
+  /** A machine of a shard that has lost all its disks. */
+  findHostOfLostShard(): string | null {
+    const lost = this.shards.find(
+      (shard) =>
+        this.world.mastersOf(shard.number).every((host) => !this.hasSlots(host, shard.number)) &&
+        shard.members.every((name) => this.machineOf(shortName(name))?.hasLostDisk === true),
+    );
+    return lost === undefined ? null : shortName(lost.members[0]);
+  }
+
+  private hasSlots(host: string, shard: number): boolean {
+    return (this.world.serverOf(host, shard)?.cluster?.view.myself.slots.size ?? 0) > 0;
+  }
+}
