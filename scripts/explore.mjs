@@ -18,16 +18,17 @@ const BURST_MS = 1000;
 const MOST_BURSTS = 300;
 
 /**
- * The kinds of runs, with their percent of the time. Bare servers get most of it, because they test the same rules at a
+ * The kinds of runs, with their percent of the time. Bare servers get half of it, because they test the same rules at a
  * fraction of the cost. Whole members get what their own work needs: lists, folders, users and proxies.
  */
 const KINDS = [
-  { name: 'bursts', percent: 20, explore: exploreBursts },
-  simulated(10, 'serve'),
-  simulated(8, 'shards'),
+  { name: 'bursts', percent: 15, explore: exploreBursts },
+  simulated(8, 'serve'),
+  simulated(6, 'shards'),
+  simulated(12, 'operator'),
   { name: 'migrations', percent: 4, explore: exploreMigrations },
   { name: 'property tests (files)', percent: 10, explore: exploreProperties },
-  ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(6, `${kind} --durable promised`)),
+  ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(5, `${kind} --durable promised`)),
   simulated(4, 'serve --operator list-failures'),
   ...['sentinel', 'cluster'].map((kind) =>
     simulated(4, `${kind} --durable promised --operator random,proxy`),

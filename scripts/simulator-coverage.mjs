@@ -27,6 +27,7 @@ const BATCHES = [
   'cluster --durable promised --operator random,proxy',
   'serve --operator random,proxy',
   'shards',
+  'operator',
   'replication --durable promised',
   'replication',
   'sentinel',

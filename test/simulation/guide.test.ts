@@ -9,7 +9,7 @@ import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-guide-'));
 const LINES = shellBlocks('docs/internals/simulator.md').flatMap((block) => block.trim().split('\n'));
-const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards'];
+const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards', 'operator'];
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -18,7 +18,7 @@ test('the page shows commands, and names the kinds of a batch', () => {
   expect(LINES[0]).toContain(KINDS.join(', '));
 });
 
-// Five runs take up to a minute of CPU time. The long limit only protects against a busy machine.
+// Six runs take up to a minute of CPU time. The long limit only protects against a busy machine.
 test.for(LINES)('%s', { timeout: 1_200_000 }, async (line, { signal }) => {
   const flags = /^npm run simulate -- ([^#]*)/
     .exec(line)![1]

@@ -1,6 +1,7 @@
 /** Chooses fixed seeds by their faults, and makes a test of each. A failure prints the command that repeats it. */
 import { it } from 'vitest';
 import { drawDurablePlan } from '../../simulator/plan/draw-durable-plan.js';
+import { drawOperatorPlan } from '../../simulator/plan/draw-operator-plan.js';
 import { drawPlan } from '../../simulator/plan/draw-plan.js';
 import { drawServedPlan } from '../../simulator/plan/draw-served-plan.js';
 import { drawShardedPlan } from '../../simulator/plan/draw-sharded-plan.js';
@@ -25,8 +26,14 @@ type Situations = (plan: AnyPlan) => string[];
 
 export const eachFault: Situations = ({ faults }) => [...new Set(faults.map(({ kind }) => kind))].sort();
 
-export const eachPairOfFaults: Situations = (plan) =>
-  eachFault(plan).flatMap((kind, index, kinds) => kinds.slice(index).map((other) => `${kind} ${other}`));
+export const eachPairOfFaults: Situations = (plan) => pairsOf(eachFault(plan));
+
+export const eachStep: Situations = ({ faults }) =>
+  [...new Set(faults.flatMap((fault) => (fault.kind === 'operator' ? fault.step : [])))].sort();
+
+export function pairsOf(names: readonly string[]): string[] {
+  return names.flatMap((name, index) => names.slice(index).map((other) => `${name} ${other}`));
+}
 
 /** Plain and durable servers. */
 export function bareTopologies(kind: RunKind): Topology[] {
@@ -45,6 +52,7 @@ export const SERVE: Topology = {
   draw: (seed) => withServedOperator(drawServedPlan(seed)),
 };
 export const SHARDS: Topology = { flags: '--kind shards', draw: (seed) => drawShardedPlan(seed) };
+export const OPERATOR: Topology = { flags: '--kind operator', draw: (seed) => drawOperatorPlan(seed) };
 
 /**
  * A few seeds whose plans have all situations of the first {@link SEEDS_CONSIDERED} plans. They depend only on how plans

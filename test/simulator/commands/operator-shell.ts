@@ -24,6 +24,11 @@ export class OperatorShell {
     return new OperatorShell(scene, await CommandLine.open(scene.world.virtualWorld, environment));
   }
 
+  /** What the commands that have not ended have printed. */
+  get runningOutput(): string {
+    return [...this.running].map(({ output }) => output).join('');
+  }
+
   /** @param limitMs the command is interrupted after this time */
   async run(args: readonly string[], limitMs = Infinity): Promise<CommandResult> {
     const { scene } = this;

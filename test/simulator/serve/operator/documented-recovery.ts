@@ -9,19 +9,26 @@ import type { Write } from '../../workload/write-ledger.js';
 import { isInRanges, lostRangesIn } from './accepted-losses.js';
 import type { OperatorContext } from './context.js';
 
-export const RECOVERY_RULE = 'documented-recovery';
-export const RECOVERY_LIMIT_MS = 60_000;
+const RULE = 'documented-recovery';
+/** For the whole recovery, and for the time after its last successful step. */
+const TOTAL_LIMIT_MS = 120_000;
+const STALL_LIMIT_MS = 25_000;
 const STATUS_INTERVAL_MS = 2000;
+/** A member of a group that is down never becomes ready. */
+const READY_TIMEOUT_MS = 6000;
 const COMMAND_TIMEOUT_MS = 20_000;
 /** The exit status of `vedette status`. */
 const [HEALTHY, DOWN] = [0, 2];
 
 export class DocumentedRecovery {
   /** What keeps the group from being healthy; null: nothing. */
-  problem: string | null = 'the members have not got the list';
+  private problem: string | null = null;
+  private progressMs = 0;
   /** The old writes that the latest backup has. Null without a backup. */
   private backedUp: readonly Write[] | null = null;
   private unfinishedRestore: readonly string[] | null = null;
+  /** It may have changed nothing, and would then be refused, so it is repeated only if the status names it. */
+  private interruptedRestore: readonly string[] | null = null;
 
   /** @param findServerProblem tells whether the members are ready, and their servers agree */
   constructor(
@@ -36,15 +43,32 @@ export class DocumentedRecovery {
           this.backedUp = [...group.acceptedLosses.oldWrites].filter(
             (write) => group.excuseOf(write) === null,
           );
-        if (args[0] === 'restore' && !command.output.includes('The target is unchanged'))
-          this.unfinishedRestore = status === 0 ? null : args;
+        if (args[0] !== 'restore') return;
+        if (status === 0) this.unfinishedRestore = null;
+        else if (command.output.includes('Run the same command again')) this.unfinishedRestore = args;
+        else if (status === null) this.interruptedRestore = args;
       };
       shell.background(command.ended.then(noteEnd));
     });
   }
 
+  /** Resolves when the group has recovered, or the rule is broken. */
   async run(): Promise<void> {
-    const { group, roster, shell, machines, probes } = this.context;
+    const { scene, group, shell } = this.context;
+    const startMs = scene.nowMs;
+    let isDone = false;
+    shell.background(this.followManual().then(() => (isDone = true)));
+    await shell.until(() => isDone || scene.nowMs - this.progressMs > STALL_LIMIT_MS, TOTAL_LIMIT_MS);
+    if (!isDone)
+      scene.violate(
+        RULE,
+        `after ${Math.round((scene.nowMs - startMs) / 1000)} s ${this.problem}${group.describe()}`,
+      );
+    group.acceptedLosses.close();
+  }
+
+  private async followManual(): Promise<void> {
+    const { scene, group, roster, shell, machines, probes } = this.context;
     await this.updateMembers();
     machines.updateSidecar();
     let former = '';
@@ -52,11 +76,10 @@ export class DocumentedRecovery {
       await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
       const result = await shell.run(['status', roster.members.join()], COMMAND_TIMEOUT_MS);
       const text = result.output.replace(/\s+/g, ' ');
-      this.problem = result.status === HEALTHY ? null : `vedette status says ${text}`;
+      if (result.status !== HEALTHY) this.problem = `vedette status says ${text}`;
       const hasActed = await this.takeNextStep({ ...result, output: text }, former);
       former = text;
-      if (hasActed) this.problem ??= 'a step is not complete';
-      else if (this.problem === null) {
+      if (!hasActed && result.status === HEALTHY) {
         await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
         this.problem = this.findServerProblem();
         if (this.problem === null) break;
@@ -65,19 +88,26 @@ export class DocumentedRecovery {
     this.problem = 'the removed members have not stopped';
     const removed = [...group.world.machines.keys()].filter((host) => !roster.members.includes(host));
     await Promise.all(removed.map((host) => machines.stop(host)));
+    this.progressMs = scene.nowMs;
     const findOutage = probes.watchForWrites('all');
     await shell.until(() => (this.problem = findOutage()) === null, Infinity);
   }
 
   /** Gives the members the operator's list and flags. */
   private async updateMembers(): Promise<void> {
-    const { machines } = this.context;
-    await machines.updateOneByOne(machines.outdated);
+    const { scene, machines } = this.context;
+    this.problem = 'a member does not stop';
+    this.progressMs = scene.nowMs;
+    for (const host of machines.outdated) {
+      await machines.update(host);
+      await machines.untilReady([host], READY_TIMEOUT_MS);
+      this.progressMs = scene.nowMs;
+    }
   }
 
   /** Resolves to whether there was a step. @param former the output of the status before */
   private async takeNextStep({ status, output }: CommandResult, former: string): Promise<boolean> {
-    const { group, machines } = this.context;
+    const { group, roster } = this.context;
     // The operator gives up data only if the same advice comes twice, because members may still be starting.
     const advised = (pattern: RegExp): string | undefined => {
       const host = pattern.exec(output)?.[1];
@@ -85,11 +115,12 @@ export class DocumentedRecovery {
     };
     const isStillDown = status === DOWN && former.includes('DOWN');
     const survivor =
-      advised(/\$ vedette group accept-loss ([\w-]+)/) ?? (isStillDown && group.findHostOfLostShard());
+      advised(/\$ \S*vedette group accept-loss ([\w-]+)/) ?? (isStillDown && group.findHostOfLostShard());
     const corrupt = advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/);
     if (survivor) await this.acceptLoss(survivor);
-    else if (corrupt !== undefined)
-      await this.repair('an empty data directory', corrupt, machines.replaceDisk(corrupt));
+    else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
+    else if (status !== HEALTHY && mentionsMemory(output) && roster.raiseMemory())
+      await this.restartWithMoreMemory();
     else if (status === DOWN) return false;
     else if (
       group.layout?.isChanging === true ||
@@ -97,6 +128,8 @@ export class DocumentedRecovery {
     )
       await this.rebalance();
     else if (this.unfinishedRestore !== null) await this.runCommand('restore', this.unfinishedRestore);
+    else if (this.interruptedRestore !== null && status !== HEALTHY && output.includes('restore'))
+      await this.runCommand('restore', this.interruptedRestore);
     else return false;
     return true;
   }
@@ -116,8 +149,7 @@ export class DocumentedRecovery {
     const missing = backedUp.find(
       ({ key }) => isInRanges(key, ranges) && !databases.some((each) => each.exists(key)),
     );
-    if (missing !== undefined)
-      scene.violate(RECOVERY_RULE, `the restore has not brought back ${missing.key}`);
+    if (missing !== undefined) scene.violate(RULE, `the restore has not brought back ${missing.key}`);
   }
 
   private async rebalance(): Promise<void> {
@@ -127,18 +159,32 @@ export class DocumentedRecovery {
       'rebalance',
       roster.members.join(),
     ]);
-    if (status === 0 || !/memory/.test(output) || !roster.raiseMemory()) return;
-    await this.repair('more memory', '', this.updateMembers());
+    if (status !== 0 && mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+  }
+
+  private async restartWithMoreMemory(): Promise<void> {
+    this.context.scene.emit('repaired', 'more memory', '');
+    await this.updateMembers();
+  }
+
+  private async emptyDirectory(host: string): Promise<void> {
+    const { scene, machines } = this.context;
+    scene.emit('repaired', 'an empty data directory', host);
+    await machines.replaceDisk(host);
+    this.progressMs = scene.nowMs;
   }
 
   private async runCommand(name: string, args: readonly string[]): Promise<CommandResult> {
-    const result = await this.repair(name, '', this.context.shell.run(args, COMMAND_TIMEOUT_MS));
-    if (result.status !== 0) this.problem = `vedette ${args.join(' ')} fails: ${result.output.slice(-400)}`;
+    const { scene, shell } = this.context;
+    scene.emit('repaired', name, '');
+    const result = await shell.run(args, COMMAND_TIMEOUT_MS);
+    if (result.status === 0) this.progressMs = scene.nowMs;
+    else this.problem = `vedette ${args.join(' ')} fails: ${result.output.slice(-400).replaceAll('\n', ' ')}`;
     return result;
   }
+}
 
-  private repair<Result>(what: string, host: string, work: Promise<Result>): Promise<Result> {
-    this.context.scene.emit('repaired', what, host);
-    return work;
-  }
+function mentionsMemory(output: string): boolean {
+  // Unequal limits that hold the data are only an advice.
+  return /memory/.test(output.split('advice:')[0]);
 }

@@ -7,8 +7,8 @@ import type { MemberRoster } from '../member-roster.js';
 import { STOP_LIMIT_MS, type ServedInjection } from '../served-injection.js';
 import { MEMBERS_PATH, type ServedWorld } from '../served-world.js';
 
-/** The operator waits this long for a member to become ready, and then goes on anyway. */
-const READY_TIMEOUT_MS = 6000;
+/** A careless operator waits this long for a member to become ready, and then goes on anyway. */
+const READY_TIMEOUT_MS = 3000;
 
 export class MachineSteps {
   private sidecarList = '';

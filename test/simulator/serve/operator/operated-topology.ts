@@ -14,7 +14,7 @@ import { TAGS } from '../shards/slot-owners.js';
 import { SlotProbes } from '../shards/slot-probes.js';
 import { CarelessOperator } from './careless-operator.js';
 import type { OperatorContext } from './context.js';
-import { DocumentedRecovery, RECOVERY_LIMIT_MS, RECOVERY_RULE } from './documented-recovery.js';
+import { DocumentedRecovery } from './documented-recovery.js';
 import { replaceLostMachine } from './machine-replacement.js';
 import { MachineSteps } from './machine-steps.js';
 import { writeOldData } from './old-data.js';
@@ -59,14 +59,8 @@ export class OperatedTopology extends MemberTopology {
     return this.untilDone(steps, new CarelessOperator(this.context).play(faults, this.plan.chaosMs));
   }
 
-  async recover(steps: RunSteps): Promise<boolean> {
-    const { recovery, group } = this;
-    let isDone = false;
-    this.context.shell.background(recovery.run().then(() => (isDone = true)));
-    const findProblem = (): string | null => (isDone ? null : `${recovery.problem}${group.describe()}`);
-    const hasRecovered = await steps.waitFor(RECOVERY_RULE, findProblem, RECOVERY_LIMIT_MS);
-    group.acceptedLosses.close();
-    return hasRecovered;
+  recover(steps: RunSteps): Promise<boolean> {
+    return this.untilDone(steps, this.recovery.run());
   }
 
   async perform(procedure: Procedure, _scene: Scene, steps: RunSteps): Promise<boolean> {

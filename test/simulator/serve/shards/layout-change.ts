@@ -20,7 +20,11 @@ export class LayoutChange {
   }
 
   findProblem(): string | null {
-    return this.goal === null ? null : `the change to ${JSON.stringify(this.goal)} has not finished`;
+    const { goal, shell } = this;
+    return (
+      goal &&
+      `the change to ${goal.shardCount} shards on ${goal.machines.join()} has not finished\n${shell.runningOutput}`
+    );
   }
 
   private async repeatCommand(goal: LayoutGoal): Promise<void> {

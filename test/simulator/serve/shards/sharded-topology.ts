@@ -16,6 +16,9 @@ import { ShardedGroup } from './sharded-group.js';
 import { TAGS } from './slot-owners.js';
 import { SlotProbes } from './slot-probes.js';
 
+/** The command moves the slots in many batches, which take long over slow links with small buffers. */
+const LAYOUT_CHANGE_LIMIT_MS = 90_000;
+
 export class ShardedTopology extends MemberTopology {
   private layoutChange: LayoutChange | null = null;
   private probes: SlotProbes | null = null;
@@ -51,6 +54,10 @@ export class ShardedTopology extends MemberTopology {
     return true;
   }
 
+  recover(steps: RunSteps): Promise<boolean> {
+    return steps.waitFor('liveness', () => this.layoutChange!.findProblem(), LAYOUT_CHANGE_LIMIT_MS);
+  }
+
   changeLayout(goal: LayoutGoal): void {
     this.layoutChange?.pursue(goal);
   }
@@ -69,6 +76,6 @@ export class ShardedTopology extends MemberTopology {
   }
 
   protected findServerProblem(): string | null {
-    return this.layoutChange?.findProblem() ?? findShardProblem(this.group);
+    return findShardProblem(this.group);
   }
 }
