@@ -59,7 +59,7 @@ function drawTopology(random: SeededRandom): Partial<PlannedMembers> {
   const shape = hasShards
     ? oneOf(random, ['three', 'three', 'three', 'four', 'five', 'five', 'five', 'six', 'seven'] as const)
     : oneOf(random, ['three', 'three', 'five'] as const);
-  const isDataLarge = hasShards && random.chance(0.25);
+  const isDataLarge = hasShards && random.chance(0.3);
   const firstCount = machinesOf({ shape }).length;
   const site: PlannedSite = {
     zoneCount: oneOf(random, [0, 3]),
@@ -68,7 +68,7 @@ function drawTopology(random: SeededRandom): Partial<PlannedMembers> {
       isDataLarge && index >= firstCount ? SMALL_MACHINE_BYTES : oneOf(random, [128, 256, 1024]) * MIB,
     ),
     dataBytes: isDataLarge ? LARGE_DATA_BYTES : 0,
-    collectionBytes: hasShards && !isDataLarge && random.chance(0.15) ? 1.25 * MAX_BULK_BYTES : 0,
+    collectionBytes: hasShards && !isDataLarge && random.chance(0.25) ? 1.25 * MAX_BULK_BYTES : 0,
   };
   const directives = [
     `maxmemory-policy ${oneOf(random, ['noeviction', 'allkeys-lru', 'allkeys-random'])}`,

@@ -4,7 +4,7 @@ import type { MemberFacts } from './majority-table.js';
 import type { ServedWorld } from './served-world.js';
 
 /** `everysec` promises that older writes are on the disk. */
-const UNSYNCED_MS = 2000;
+export const UNSYNCED_MS = 2000;
 
 export class WatchedMachine implements MemberFacts {
   state: MemberFacts['state'] = 'whole';

@@ -12,6 +12,7 @@ import { findReplicationProblem } from '../replication-problem.js';
 import { findShardProblem } from '../shards/shard-agreement.js';
 import { TAGS } from '../shards/slot-owners.js';
 import { SlotProbes } from '../shards/slot-probes.js';
+import { UNSYNCED_MS } from '../watched-machine.js';
 import { CarelessOperator } from './careless-operator.js';
 import type { OperatorContext } from './context.js';
 import { DocumentedRecovery } from './documented-recovery.js';
@@ -22,6 +23,7 @@ import { OperatedGroup } from './operated-group.js';
 
 /** Each step has its own timeout, so this only ends a run whose operator hangs. */
 const WORK_LIMIT_MS = 600_000;
+const SYNC_MARGIN_MS = 100;
 
 export class OperatedTopology extends MemberTopology {
   private context!: OperatorContext;
@@ -38,8 +40,9 @@ export class OperatedTopology extends MemberTopology {
     machines.updateSidecar();
     for (const write of writeOldData(scene, roster.members[0], this.plan.topology.site!))
       group.acceptedLosses.oldWrites.add(write);
-    // Every replica has the old data before the first fault.
+    // Every replica has synced the old data before the first fault.
     this.expectFormation(scene);
+    served.advance(UNSYNCED_MS + SYNC_MARGIN_MS);
     this.context = { scene, group, roster, injection, shell, machines, probes: new SlotProbes(scene, group) };
     this.recovery = new DocumentedRecovery(this.context, () => this.findProblem());
   }

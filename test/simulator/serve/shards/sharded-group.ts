@@ -16,7 +16,7 @@ import type { SimulatedMember } from '../../world/simulated-member.js';
 import { KEEPING_UP_MS, ServedMachines } from '../served-machines.js';
 import type { ServedWorld } from '../served-world.js';
 import { WatchedMachine } from '../watched-machine.js';
-import { hasLoaded } from '../write-copies.js';
+import { hasLoaded, WriteCopies } from '../write-copies.js';
 import { SlotOwners } from './slot-owners.js';
 
 const EXCUSE: Excuse = 'power failure with everysec';
@@ -53,8 +53,10 @@ export class ShardedGroup extends ServedMachines {
     if (this.plan.persistence === 'aof-always') return;
     machine.doubt();
     machine.lostPowerMs = scene.nowMs;
+    const [copies, servers] = [new WriteCopies(this.world), this.serversOn(machine.name)];
     for (const write of scene.writes.all) {
       if ((write.acknowledgedMs ?? Infinity) < syncedUntilMs) continue;
+      if (!servers.some((server) => copies.isAt(server, write))) continue;
       this.unsynced.add(write);
       this.addLoser(write, machine);
     }
