@@ -1,6 +1,7 @@
 /** Assembles a member's report from its parts. */
 import type { Logger } from '../base/log/logger.js';
 import type { Administrator } from './access/administrator.js';
+import { machineMemoryOf } from './access/config-files.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import type { KnownAddresses } from './addresses/known-addresses.js';
@@ -8,10 +9,12 @@ import type { Folder } from './directory/folder.js';
 import type { Exchange } from './exchange.js';
 import type { Forming } from './forming.js';
 import { stampOf } from './model/keyring.js';
-import type { AccessReport, Report } from './model/report.js';
+import type { Note } from './model/note-kinds.js';
+import type { AccessReport, Report, ServerReport } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import type { Notes } from './notes.js';
 import type { Peers } from './peers/peers.js';
+import type { Repair } from './repair/repair.js';
 import type { Servers } from './supervision/servers.js';
 
 export interface MemberParts {
@@ -29,6 +32,8 @@ export interface MemberParts {
   readonly notes: Notes;
   readonly exchange: Exchange;
   readonly servers: Servers;
+  /** That of the member's own directory. */
+  readonly repair: Repair;
 }
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
@@ -36,6 +41,8 @@ type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 
 export function ownReport(parts: MemberParts, status: MemberStatus): Report {
   const { settings, folder } = parts;
   const { state } = folder;
+  const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');
+  const notes = parts.notes.all;
   return {
     name: settings.self,
     id: state.id,
@@ -48,6 +55,7 @@ export function ownReport(parts: MemberParts, status: MemberStatus): Report {
     zone: settings.zone,
     machine: settings.machineName,
     shardLabel: settings.shardLabel,
+    memory: machineMemoryOf(settings, parts.ledger),
     group: state.group,
     roster: folder.pending === null ? parts.forming.roster : null,
     hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
@@ -58,16 +66,32 @@ export function ownReport(parts: MemberParts, status: MemberStatus): Report {
         : status.phase,
     isLeaving: status.isLeaving,
     notes: parts.notes.texts,
-    typedNotes: parts.notes.all,
+    typedNotes: notes,
     access: accessReport(parts),
     changedSettings: parts.ledger.changedSettings,
     hasObserverUser: true,
     backup: status.backup,
     slowLogSerial: parts.exchange.slowLog.serial || undefined,
-    ...parts.servers.describe(status.phase === 'running'),
     isReady: status.isReady,
     trouble: status.trouble,
+    hasFailingDisk: parts.repair.hasFailingDisk,
+    hasDamagedFiles: parts.repair.isDamaged,
+    servers: servers.map((server) => withMemberStatus(server, status, notes)),
+    sentinel,
+    onlyJob,
+    layoutVote,
   };
+}
+
+/** A member's trouble is also that of each server. Its only server also shares its readiness and its notes. */
+function withMemberStatus(
+  server: ServerReport,
+  { isReady, trouble }: MemberStatus,
+  typedNotes: readonly Note[],
+): ServerReport {
+  return server.shard === undefined
+    ? { ...server, isReady, trouble, typedNotes }
+    : { ...server, trouble: server.trouble ?? trouble };
 }
 
 function accessReport(parts: MemberParts): AccessReport {

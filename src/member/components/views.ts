@@ -11,8 +11,17 @@ import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../operations/monitoring/reading/member-text.js';
 import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
-import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import {
+  isMemberName,
+  memberAt,
+  memberOfServer,
+  nameAt,
+  type MemberName,
+  type ServerScope,
+} from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
+
+const MIN_USAGE_STEP_BYTES = 64 * 1024;
 
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
@@ -41,7 +50,10 @@ export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefine
   return Array.isArray(viewReply) ? infoFields(viewReply[1]) : undefined;
 }
 
-export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+export function readServer(
+  [viewReply, nodesReply, clusterInfo]: readonly Reply[],
+  scope: ServerScope,
+): OwnServer | null {
   if (!Array.isArray(viewReply)) return null;
   const [revision, infoReply, recordText, news] = viewReply;
   const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
@@ -62,29 +74,32 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     ? count('durable_members_connected') >= count('durable_replicas_needed') &&
       count('durable_isolated') === 0
     : isLinkUp && lostMaster === undefined;
-  const kind = myself === undefined ? 'server' : 'clients';
   const replicas = [...listedReplicas(info).values()].map((fields) =>
-    nameAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, kind),
+    memberAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, scope),
   );
-  const master = nameAt({ host: info.get('master_host') ?? '', port: count('master_port') }, kind);
+  const master = memberAt({ host: info.get('master_host') ?? '', port: count('master_port') }, scope);
   const term = parseTerm(info.get('durable_history_term'));
+  const membersOf = (servers?: readonly (string | undefined)[]): MemberName[] | undefined =>
+    servers?.flatMap((name) => memberOfServer(name ?? '', scope.shard?.number) ?? []);
   const [list, voters] = ['durable_list', 'durable_voters'].map((name) =>
-    info.get(name)?.split(',').filter(isMemberName),
+    membersOf(info.get(name)?.split(',')),
   );
   const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
+  const masterNode = nodes.find(({ id }) => id === myself?.masterId);
+  const isInSync = isMember && isLinked && !hasFailed(masterNode);
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
-    counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
-    wait: waitIn(info, kind),
+    isInSync,
+    wait: waitIn(info, scope),
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
-    recorded: record?.members.map(({ name }) => name).filter(isMemberName),
+    recorded: membersOf(record?.members.map(({ name }) => name)),
     committed: list && voters && { list, voters },
     term: term?.number ?? 0,
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
-    node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
+    node: myself === undefined ? null : nodeStateOf(myself, masterNode, isInSync, info),
     lostMaster,
     isMasterMachineSilent: info.has('durable_master_machine_silent') || undefined,
     runId: info.get('run_id'),
@@ -116,7 +131,7 @@ export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
 
 /** The view of any server, from its reply to INFO. */
 export function readInfo(reply: Reply): ServerView | null {
-  return readServer([[0, reply]])?.shared ?? null;
+  return readServer([[0, reply]], { list: { isCluster: false } })?.shared ?? null;
 }
 
 /** Undefined if all replicas of this server belong to members. */
@@ -134,13 +149,49 @@ export function outsideReplicasOf(
   return outside.length === 0 ? undefined : outside;
 }
 
-function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined {
+function waitIn(info: InfoFields, scope: ServerScope): ServerWait | undefined {
   const wait = readWait(info);
   if (wait === null) return undefined;
   const voters = wait.voters.map(({ address, state, isWitness }) => {
-    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state, isWitness };
+    return { name: isWitness ? nameAt(address, 'peers') : memberAt(address, scope), state, isWitness };
   });
   return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
+}
+
+function nodeStateOf(
+  myself: NodeView,
+  master: NodeView | undefined,
+  isInSync: boolean,
+  info: InfoFields,
+): ServerView['node'] {
+  const [id, slots] = [myself.id, slotCount(myself)];
+  if (myself.masterId === null) return { id, slots, ranges: rangesTextOf(myself) };
+  if (isInSync) return { id, slots };
+  const assignedRanges = master === undefined ? '' : rangesTextOf(master);
+  return {
+    id,
+    slots,
+    ranges: info.get('replicated_slots')?.replaceAll(' ', ',') ?? assignedRanges,
+    assignedRanges,
+  };
+}
+
+export function rangesTextOf(node: NodeView): string {
+  return rangesOf(node)
+    .map(({ first, last }) => `${first}-${last}`)
+    .join();
+}
+
+/** Rounded up by at most 1/64, so that the report rarely changes. Undefined unless the server leads. */
+export function usedBytesIn({ info, shared }: OwnServer): number | undefined {
+  const bytes = Number(info.get('needed_bytes'));
+  if (!shared.isLeading || !(bytes > 0)) return undefined;
+  const stepBytes = Math.max(MIN_USAGE_STEP_BYTES, 2 ** (Math.floor(Math.log2(bytes)) - 6));
+  return Math.ceil(bytes / stepBytes) * stepBytes;
+}
+
+export function keyCountIn({ info }: OwnServer): number | undefined {
+  return info.has('key_count') ? Number(info.get('key_count')) : undefined;
 }
 
 export function slotCount(node: NodeView): number {

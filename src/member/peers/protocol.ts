@@ -26,10 +26,12 @@ import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
-import { reportShape, type Report } from '../model/report.js';
+import { serverIn, type Report } from '../model/report.js';
 import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
+import { slotRangesShape } from '../model/slot-ranges.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
+import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
@@ -50,8 +52,11 @@ const ORDERS = [
   'prove-lead',
   'change-layout',
   'finish-layout',
+  'empty-shard',
+  'adopt-slots',
 ] as const;
 export type Order = (typeof ORDERS)[number];
+export type OrderRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
 
 /** The users of a member's `--config`, without their permissions (access/file-users.ts). */
 export interface FileLogins {
@@ -71,8 +76,10 @@ export interface PeerRequest {
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
   readonly hasReport?: boolean;
-  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, or the server that `prove-lead` or `accept-loss` is for. */
+  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, the `ShardId` of `empty-shard`, or the `serverName` that another order is for. */
   readonly subject?: string;
+  /** For `accept-loss` and `adopt-slots`: the slots whose keys the operator has given up. */
+  readonly lostSlots?: string;
   /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
@@ -135,6 +142,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   order: v.nullable(v.picklist(ORDERS)),
   hasReport: v.optional(v.boolean()),
   subject: v.optional(v.string()),
+  lostSlots: v.optional(slotRangesShape),
   keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
   ledger: v.optional(hex),
   position: v.optional(positionShape),
@@ -150,10 +158,10 @@ export const requestShape: Shape<PeerRequest> = v.object({
 });
 
 /** An answer as it is sent. */
-export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | number };
+export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: SentReport | number };
 
 const answerShape: Shape<SentAnswer> = v.object({
-  report: v.union([count, reportShape]),
+  report: v.union([count, sentReportShape]),
   stamp: v.string(),
   streams: v.optional(v.boolean()),
   routing: v.optional(routingShape),
@@ -172,8 +180,14 @@ const answerShape: Shape<SentAnswer> = v.object({
   remarks: v.optional(v.array(v.string())),
 });
 
+/** Only the offset of a member without `--shards` travels apart from its report. */
+export function offsetIn(report: Report): number | undefined {
+  return serverIn(report)?.view?.offset;
+}
+
 export function withOffset(report: Report, offset: number): Report {
-  return { ...report, server: report.server && { ...report.server, offset } };
+  const server = serverIn(report);
+  return server?.view ? { ...report, servers: [{ ...server, view: { ...server.view, offset } }] } : report;
 }
 
 export function commandOf(request: PeerRequest): string[] {
@@ -200,7 +214,7 @@ export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer |
   if (reply instanceof ReplyError) return reply;
   const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
   const sent = answer?.report;
-  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
+  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent && decodeReport(sent);
   return answer && report
     ? { ...answer, report }
     : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');
