@@ -33,7 +33,7 @@ test('the modules that the simulated commands load on demand are loaded before a
   const sources = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
     .map((name) => name.replaceAll('\\', '/'))
     .filter((name) =>
-      /^(operations\/(backup|monitoring)\/|apps\/vedette\/(backup|reshard|status|verify|monitoring|target|serve\/(group|orders))).*\.ts$/.test(
+      /^(operations\/(backup|monitoring)\/|apps\/vedette\/(accept-loss|backup|reshard|status|verify|monitoring|target|serve\/(group|orders))).*\.ts$/.test(
         name,
       ),
     );

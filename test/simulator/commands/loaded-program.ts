@@ -2,6 +2,7 @@
  * The `vedette` command, with the modules that it would load on demand. Reading a module takes real time, so the first run
  * of a process would differ from later ones. test/simulation/careless-operator.test.ts checks that the list is complete.
  */
+import '../../../src/apps/vedette/accept-loss/accept-loss.js';
 import '../../../src/apps/vedette/backup/backup.js';
 import '../../../src/apps/vedette/backup/backups.js';
 import '../../../src/apps/vedette/backup/restore.js';

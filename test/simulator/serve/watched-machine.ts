@@ -28,7 +28,6 @@ export class WatchedMachine implements MemberFacts {
   keepingUpSinceMs: number | null = null;
   /** Its last server had loaded its data, and has shut down in order. */
   hasStoppedInOrder = false;
-  hasLostDisk = false;
   private lastWrites: ReadonlySet<Write> = new Set();
   private readonly formerWrites = new Set<Write>();
 

@@ -3,7 +3,7 @@
  *
  * - `accept-loss` names "the last writes": those that the promoted server lacks, or that a rival master acknowledges later. The
  *   old keys, which every replica had before the first fault, are never among them.
- * - Its line "all keys of slots RANGES" names every write to those slots.
+ * - Its line "all keys of slots RANGES" names every write to those slots, and "all keys are lost" every write.
  * - `restore --replace` names all data, unless it says that the target is unchanged.
  */
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
@@ -33,7 +33,7 @@ export class AcceptedLosses {
   ) {
     scene.on('command', (command) => this.noteCommand(command));
     scene.on('loss-accepted', (server) => {
-      if (!this.commands.some(({ command }) => command.args.includes('accept-loss'))) return;
+      if (!this.commands.some(({ command }) => command.output.includes('the last writes'))) return;
       this.promoted.set(shardNumberOf(server.name), server);
       for (const write of scene.writes.all) this.acceptIfMissing(write);
     });
@@ -88,5 +88,5 @@ export function isInRanges(key: string, ranges: readonly string[]): boolean {
 
 function namesLossOf({ args, output }: Command, { key }: Write): boolean {
   if (args.includes('--replace')) return !output.includes('The target is unchanged');
-  return isInRanges(key, lostRangesIn(output));
+  return output.includes('all keys are lost') || isInRanges(key, lostRangesIn(output));
 }

@@ -113,11 +113,9 @@ export class DocumentedRecovery {
       const host = pattern.exec(output)?.[1];
       return host === pattern.exec(former)?.[1] ? host : undefined;
     };
-    const isStillDown = status === DOWN && former.includes('DOWN');
-    const survivor =
-      advised(/\$ \S*vedette group accept-loss ([\w-]+)/) ?? (isStillDown && group.findHostOfLostShard());
+    const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
     const corrupt = advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/);
-    if (survivor) await this.acceptLoss(survivor);
+    if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
     else if (status !== HEALTHY && mentionsMemory(output) && roster.raiseMemory())
       await this.restartWithMoreMemory();

@@ -62,18 +62,4 @@ export class OperatedGroup extends ShardedGroup {
     const hosts = shard === undefined ? members : hostsOf(shard).map(shortName);
     return { shard: shard?.number, hosts: hosts.toSorted((a, b) => progressOf(b) - progressOf(a)) };
   }
-
-  /** A machine of a shard that has lost all its disks. */
-  findHostOfLostShard(): string | null {
-    const lost = this.shards.find(
-      (shard) =>
-        this.world.mastersOf(shard.number).every((host) => !this.hasSlots(host, shard.number)) &&
-        shard.members.every((name) => this.machineOf(shortName(name))?.hasLostDisk === true),
-    );
-    return lost === undefined ? null : shortName(lost.members[0]);
-  }
-
-  private hasSlots(host: string, shard: number): boolean {
-    return (this.world.serverOf(host, shard)?.cluster?.view.myself.slots.size ?? 0) > 0;
-  }
 }

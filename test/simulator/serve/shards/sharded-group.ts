@@ -72,7 +72,6 @@ export class ShardedGroup extends ServedMachines {
     for (const { name } of this.serversOn(machine.name)) this.scene.emit('files-lost', name, 'all');
     for (const write of this.scene.writes.all) this.addLoser(write, machine);
     machine.empty();
-    machine.hasLostDisk = true;
   }
 
   excuseOf(write: Write): Excuse | null {

@@ -1,0 +1,67 @@
+/** Faults in the steps of an operator, and in what the members do after them. */
+import { Screen } from '../../../src/apps/vedette/screen.js';
+import { Supervisor } from '../../../src/member/supervision/supervisor.js';
+import { DurableGroup } from '../../../src/replication/group/durable-group.js';
+import type { Fault } from '../../simulator/faults/fault.js';
+import { MAX_MACHINES } from '../../simulator/plan/server-names.js';
+import { carelessScenario, stepAt } from '../../simulator/scenarios/careless-scenarios.js';
+import { at } from '../../simulator/scenarios/scenarios.js';
+import { serverRole } from '../../simulator/serve/operator/steps.js';
+import { testMutations } from './mutation.js';
+import { patch, patchGetter } from './patch.js';
+
+const MIB = 1024 * 1024;
+
+function lostDisks(count: number): Fault[] {
+  return Array.from({ length: count }, (_, rank) =>
+    at(300, 100, { kind: 'replacement', target: serverRole(1, rank) }),
+  );
+}
+
+testMutations([
+  {
+    name: 'members move a shard to machines that are too small for its data',
+    apply: () => patchGetter(Supervisor, 'usedBytes', () => undefined),
+    plan: (seed) => ({
+      ...carelessScenario(
+        seed,
+        [
+          stepAt(100, { step: 'change-list', adds: 3, rollout: 'at once' }),
+          stepAt(1000, { step: 'change-list', removes: { count: 3, from: 'start' }, rollout: 'at once' }),
+        ],
+        { shardCount: 1, directives: ['maxmemory-policy allkeys-lru'] },
+        {
+          hasMembersFile: true,
+          dataBytes: 4 * MIB,
+          memoryBytes: Array.from({ length: MAX_MACHINES }, (_, index) => (index < 3 ? 128 : 2) * MIB),
+        },
+      ),
+      chaosMs: 15_000,
+    }),
+    rules: ['last-copy'],
+  },
+  {
+    name: 'accept-loss does not name the slots that it gives up',
+    apply: () =>
+      patch(
+        Screen,
+        'line',
+        (original) =>
+          function (this: Screen, text = '') {
+            original.call(this, text.replace(/all keys of slots [\d, -]+/, 'the last writes'));
+          },
+      ),
+    plan: (seed) =>
+      carelessScenario(seed, [stepAt(100, { step: 'backup' }), ...lostDisks(3)], {
+        shape: 'five',
+        shardCount: 1,
+      }),
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'accept-loss does not end the wait for lost disks',
+    apply: () => patch(DurableGroup, 'acceptLoss', () => () => undefined),
+    plan: (seed) => carelessScenario(seed, lostDisks(2)),
+    rules: ['documented-recovery'],
+  },
+]);
