@@ -117,7 +117,7 @@ export class DocumentedRecovery {
     const corrupt = advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/);
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
-    else if (status !== HEALTHY && mentionsMemory(output) && roster.raiseMemory())
+    else if (mentionsMemory(output) && roster.raiseMemory())
       await this.restartWithMoreMemory();
     else if (status === DOWN) return false;
     else if (
@@ -184,5 +184,5 @@ export class DocumentedRecovery {
 
 function mentionsMemory(output: string): boolean {
   // Unequal limits that hold the data are only an advice.
-  return /memory/.test(output.split('advice:')[0]);
+  return output.includes('too little memory') || output.split('advice:')[0].includes('memory');
 }
