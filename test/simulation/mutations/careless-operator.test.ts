@@ -1,6 +1,7 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
 import { Screen } from '../../../src/apps/vedette/screen.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
+import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import { MAX_MACHINES } from '../../simulator/plan/server-names.js';
@@ -20,6 +21,22 @@ function lostDisks(count: number): Fault[] {
 
 testMutations([
   {
+    name: 'a restore deletes the data of its target without --replace',
+    apply: () =>
+      patch(
+        ServerRestore,
+        'run',
+        (original) =>
+          function (this: ServerRestore) {
+            Object.assign(this['request'], { replaces: true });
+            return original.call(this);
+          },
+      ),
+    plan: (seed) =>
+      carelessScenario(seed, [stepAt(100, { step: 'backup' }), stepAt(1000, { step: 'restore', flags: [] })]),
+    rules: ['last-copy'],
+  },
+  {
     name: 'members move a shard to machines that are too small for its data',
     apply: () => patchGetter(Supervisor, 'usedBytes', () => undefined),
     plan: (seed) => ({
@@ -38,7 +55,7 @@ testMutations([
       ),
       chaosMs: 15_000,
     }),
-    rules: ['last-copy'],
+    rules: ['last-copy', 'durable-writes'],
   },
   {
     name: 'accept-loss does not name the slots that it gives up',

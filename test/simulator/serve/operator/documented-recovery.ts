@@ -115,15 +115,15 @@ export class DocumentedRecovery {
     };
     const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
     const corrupt = advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/);
+    const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
+      (host) => !roster.members.includes(host) && !group.runsServerOn(host),
+    );
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
-    else if (mentionsMemory(output) && roster.raiseMemory())
-      await this.restartWithMoreMemory();
+    else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
     else if (status === DOWN) return false;
-    else if (
-      group.layout?.isChanging === true ||
-      (status !== HEALTHY && output.includes('vedette group rebalance'))
-    )
+    else if (strays.length > 0) await this.stopMembers(strays);
+    else if (group.layout?.isChanging === true || problemsIn(output).includes('vedette group rebalance'))
       await this.rebalance();
     else if (this.unfinishedRestore !== null) await this.runCommand('restore', this.unfinishedRestore);
     else if (this.interruptedRestore !== null && status !== HEALTHY && output.includes('restore'))
@@ -165,6 +165,13 @@ export class DocumentedRecovery {
     await this.updateMembers();
   }
 
+  private async stopMembers(hosts: readonly string[]): Promise<void> {
+    const { scene, machines } = this.context;
+    scene.emit('repaired', 'a stop of members with an old list', hosts.join());
+    await Promise.all(hosts.map((host) => machines.stop(host)));
+    this.progressMs = scene.nowMs;
+  }
+
   private async emptyDirectory(host: string): Promise<void> {
     const { scene, machines } = this.context;
     scene.emit('repaired', 'an empty data directory', host);
@@ -182,7 +189,12 @@ export class DocumentedRecovery {
   }
 }
 
+/** The status prints its advice last. */
+function problemsIn(output: string): string {
+  return output.split('advice:')[0];
+}
+
 function mentionsMemory(output: string): boolean {
   // Unequal limits that hold the data are only an advice.
-  return output.includes('too little memory') || output.split('advice:')[0].includes('memory');
+  return output.includes('too little memory') || problemsIn(output).includes('memory');
 }
