@@ -1,4 +1,4 @@
-/** The ground truth about a group with `--shards`: which shards must serve, and which writes may be lost. */
+/** The ground truth about a group with `--shards`: which shards must serve, and which writes may be lost. A group without a layout is one shard. */
 import {
   hostsOf,
   shardedLayoutOf,

@@ -26,6 +26,7 @@ export class ShardedTopology extends MemberTopology {
   async build(scene: Scene): Promise<void> {
     this.startMembers();
     this.expectFormation(scene);
+    this.group.noteChange();
     this.layoutChange = new LayoutChange(await OperatorShell.open(scene), () => this.roster.members);
   }
 
