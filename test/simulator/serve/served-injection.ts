@@ -183,7 +183,10 @@ export class ServedInjection extends Injection {
         change();
         if (file === 'configuration') return;
         scene.troubledMachines.add(name);
-        scene.on('started', (part) => part.host.name === name && scene.troubledMachines.delete(name));
+        const troubled = new Set(world.parts.members.filter(({ host }) => host.name === name));
+        scene.on('started', (part) => {
+          if (troubled.delete(part) && troubled.size === 0) scene.troubledMachines.delete(name);
+        });
       };
       return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
     };

@@ -114,7 +114,11 @@ export class DocumentedRecovery {
       return host === pattern.exec(former)?.[1] ? host : undefined;
     };
     const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
-    const corrupt = advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/);
+    const refusesDirectory = (host: string): boolean =>
+      group.world.machine(host).failure?.message.includes('empty the directory') === true;
+    const corrupt =
+      advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/) ??
+      roster.members.find(refusesDirectory);
     const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
       (host) => !roster.members.includes(host) && !group.runsServerOn(host),
     );
