@@ -27,6 +27,7 @@ const BATCHES = [
   'cluster --durable promised --operator random,proxy',
   'serve --operator random,proxy',
   'shards',
+  'operator',
   'replication --durable promised',
   'replication',
   'sentinel',
@@ -79,7 +80,7 @@ async function simulate() {
     let output = '';
     const write = (text) => (output += text);
     console.log(`npm run simulate -- ${args.join(' ')}`);
-    if (runSimulator(createNodePlatform(), { write, writeError: write }, args) === 0) continue;
+    if ((await runSimulator(createNodePlatform(), { write, writeError: write }, args)) === 0) continue;
     console.error(output);
     process.exitCode = 1;
   }

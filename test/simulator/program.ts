@@ -7,6 +7,7 @@ import { parseSafeInteger } from '../../src/base/resp/numbers.js';
 import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
 import { drawFastMovesPlan, drawPlan } from './plan/draw-plan.js';
+import { drawOperatorPlan } from './plan/draw-operator-plan.js';
 import { drawServedPlan } from './plan/draw-served-plan.js';
 import { drawShardedPlan } from './plan/draw-sharded-plan.js';
 import { FAMILY_NAMES, withOperator, withServedOperator } from './plan/families/index.js';
@@ -16,7 +17,7 @@ import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
 import { run, type RunOptions, type RunOutcome } from './run/run.js';
 
-type Kind = AnyPlan['kind'] | 'shards';
+type Kind = AnyPlan['kind'] | 'shards' | 'operator';
 
 interface Flags {
   readonly seeds?: number;
@@ -33,14 +34,18 @@ interface Flags {
   readonly shrink: boolean;
 }
 
-const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards'];
+const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards', 'operator'];
 
 const DEFAULT_SEEDS = 100;
 
 const DEFAULT_FAMILIES: readonly string[] = ['random'];
 
 /** Runs the simulator with its command-line arguments. Returns the exit status: 1 when a rule was broken. */
-export function runSimulator(platform: Platform, terminal: Terminal, args: readonly string[]): number {
+export async function runSimulator(
+  platform: Platform,
+  terminal: Terminal,
+  args: readonly string[],
+): Promise<number> {
   let status = 0;
   const program = new Command('simulate')
     .description(
@@ -74,13 +79,13 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
       writeErr: (text) => terminal.writeError(bytesFromText(text)),
     })
     .exitOverride()
-    .action(({ seed, kind, ...flags }: Flags, command: Command) => {
-      if (seed === undefined) status = runBatch(platform, terminal, kind, flags);
+    .action(async ({ seed, kind, ...flags }: Flags, command: Command) => {
+      if (seed === undefined) status = await runBatch(platform, terminal, kind, flags);
       else if (kind === undefined) command.error('error: --seed needs --kind');
-      else status = runOne(terminal, kind, seed, flags);
+      else status = await runOne(terminal, kind, seed, flags);
     });
   try {
-    program.parse([...args], { from: 'user' });
+    await program.parseAsync([...args], { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     if (!(error instanceof ResumeFileError)) throw error;
@@ -95,7 +100,7 @@ function runBatch(
   terminal: Terminal,
   kind: Kind | undefined,
   flags: Omit<Flags, 'kind'>,
-): number {
+): Promise<number> {
   const batch = new Batch<Kind>(platform, terminal, {
     runSeed: (kind, seed) => runSeed(kind, seed, flags),
     replayCommand: (kind, seed) =>
@@ -109,24 +114,29 @@ function runBatch(
   return batch.run();
 }
 
-function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): SeedOutcome {
-  const outcome = run(drawingOf(flags)(kind, seed));
-  return { ...outcome, failure: outcome.violations.length === 0 ? null : reportOf(outcome, flags) };
+async function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): Promise<SeedOutcome> {
+  const outcome = await run(drawingOf(flags)(kind, seed));
+  return { ...outcome, failure: outcome.violations.length === 0 ? null : await reportOf(outcome, flags) };
 }
 
-function runOne(terminal: Terminal, kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): number {
+async function runOne(
+  terminal: Terminal,
+  kind: Kind,
+  seed: string,
+  flags: Omit<Flags, 'kind'>,
+): Promise<number> {
   const print = (text: string): void => terminal.write(bytesFromText(text));
   const onLogLine = (atMs: number, member: string, line: string): void =>
     print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${member.padEnd(11)} | ${line}\n`);
   const options: RunOptions = flags.trace === true ? { logLevel: 'debug', onLogLine } : {};
-  const outcome = run(drawingOf(flags)(kind, seed), options);
-  print(reportOf(outcome, flags));
+  const outcome = await run(drawingOf(flags)(kind, seed), options);
+  print(await reportOf(outcome, flags));
   return outcome.violations.length === 0 ? 0 : 1;
 }
 
-function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): string {
+async function reportOf(outcome: RunOutcome, flags: Omit<Flags, 'kind'>): Promise<string> {
   const isShrunk = outcome.violations.length > 0 && flags.shrink && flags.trace !== true;
-  const told = isShrunk ? shrink(outcome) : outcome;
+  const told = isShrunk ? await shrink(outcome) : outcome;
   return flags.mermaid === true ? mermaid(told.timeline) : outcomeReport(told);
 }
 
@@ -138,6 +148,7 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
   return (kind, seed) => {
+    if (kind === 'operator') return drawOperatorPlan(seed, flags.operator);
     if (kind === 'shards') return drawShardedPlan(seed, flags.operator);
     return kind === 'serve'
       ? withServedOperator(drawServedPlan(seed), flags.operator)

@@ -1,0 +1,204 @@
+/**
+ * `documented-recovery`: when the faults have ended, the steps of docs/troubleshooting.md, docs/operating.md and docs/sharding.md make
+ * `vedette status` say HEALTHY, finish the change of the layout, and let the sidecar proxy serve every slot.
+ */
+import { BACKUP_LOCATION } from '../../commands/command-line.js';
+import type { CommandResult } from '../../commands/operator-shell.js';
+import { finalMasters } from '../../run/final-masters.js';
+import type { Write } from '../../workload/write-ledger.js';
+import { isInRanges, lostRangesIn } from './accepted-losses.js';
+import type { OperatorContext } from './context.js';
+
+const RULE = 'documented-recovery';
+/** For the whole recovery, and for the time after its last successful step. */
+const TOTAL_LIMIT_MS = 120_000;
+const STALL_LIMIT_MS = 25_000;
+const STATUS_INTERVAL_MS = 2000;
+/** A member of a group that is down never becomes ready. */
+const READY_TIMEOUT_MS = 6000;
+const COMMAND_TIMEOUT_MS = 20_000;
+/** The exit status of `vedette status`. */
+const [HEALTHY, DOWN] = [0, 2];
+
+export class DocumentedRecovery {
+  /** What keeps the group from being healthy; null: nothing. */
+  private problem: string | null = null;
+  private progressMs = 0;
+  /** The old writes that the latest backup has. Null without a backup. */
+  private backedUp: readonly Write[] | null = null;
+  private unfinishedRestore: readonly string[] | null = null;
+  /** It may have changed nothing, and would then be refused, so it is repeated only if the status names it. */
+  private interruptedRestore: readonly string[] | null = null;
+
+  /** @param findServerProblem tells whether the members are ready, and their servers agree */
+  constructor(
+    private readonly context: OperatorContext,
+    private readonly findServerProblem: () => string | null,
+  ) {
+    const { scene, group, shell } = context;
+    scene.on('command', (command) => {
+      const { args } = command;
+      const noteEnd = (status: number | null): void => {
+        if (args[0] === 'backup' && status === 0)
+          this.backedUp = [...group.acceptedLosses.oldWrites].filter(
+            (write) => group.excuseOf(write) === null,
+          );
+        if (args[0] !== 'restore') return;
+        if (status === 0) this.unfinishedRestore = null;
+        else if (command.output.includes('Run the same command again')) this.unfinishedRestore = args;
+        else if (status === null) this.interruptedRestore = args;
+      };
+      shell.background(command.ended.then(noteEnd));
+    });
+  }
+
+  /** Resolves when the group has recovered, or the rule is broken. */
+  async run(): Promise<void> {
+    const { scene, group, shell } = this.context;
+    const startMs = scene.nowMs;
+    let isDone = false;
+    shell.background(this.followManual().then(() => (isDone = true)));
+    await shell.until(() => isDone || scene.nowMs - this.progressMs > STALL_LIMIT_MS, TOTAL_LIMIT_MS);
+    if (!isDone)
+      scene.violate(
+        RULE,
+        `after ${Math.round((scene.nowMs - startMs) / 1000)} s ${this.problem}${group.describe()}`,
+      );
+    group.acceptedLosses.close();
+  }
+
+  private async followManual(): Promise<void> {
+    const { scene, group, roster, shell, machines, probes } = this.context;
+    await this.updateMembers();
+    machines.updateSidecar();
+    let former = '';
+    for (; ; await shell.sleep(STATUS_INTERVAL_MS)) {
+      await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
+      const result = await shell.run(['status', roster.members.join()], COMMAND_TIMEOUT_MS);
+      const text = result.output.replace(/\s+/g, ' ');
+      if (result.status !== HEALTHY) this.problem = `vedette status says ${text}`;
+      const hasActed = await this.takeNextStep({ ...result, output: text }, former);
+      former = text;
+      if (!hasActed && result.status === HEALTHY) {
+        await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
+        this.problem = this.findServerProblem();
+        if (this.problem === null) break;
+      }
+    }
+    this.problem = 'the removed members have not stopped';
+    const removed = [...group.world.machines.keys()].filter((host) => !roster.members.includes(host));
+    await Promise.all(removed.map((host) => machines.stop(host)));
+    this.progressMs = scene.nowMs;
+    const findOutage = probes.watchForWrites('all');
+    await shell.until(() => (this.problem = findOutage()) === null, Infinity);
+  }
+
+  /** Gives the members the operator's list and flags. */
+  private async updateMembers(): Promise<void> {
+    const { scene, machines } = this.context;
+    this.problem = 'a member does not stop';
+    this.progressMs = scene.nowMs;
+    for (const host of machines.outdated) {
+      await machines.update(host);
+      await machines.untilReady([host], READY_TIMEOUT_MS);
+      this.progressMs = scene.nowMs;
+    }
+  }
+
+  /** Resolves to whether there was a step. @param former the output of the status before */
+  private async takeNextStep({ status, output }: CommandResult, former: string): Promise<boolean> {
+    const { group, roster } = this.context;
+    // The operator gives up data only if the same advice comes twice, because members may still be starting.
+    const advised = (pattern: RegExp): string | undefined => {
+      const host = pattern.exec(output)?.[1];
+      return host === pattern.exec(former)?.[1] ? host : undefined;
+    };
+    const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
+    const refusesDirectory = (host: string): boolean =>
+      group.world.machine(host).failure?.message.includes('empty the directory') === true;
+    const corrupt =
+      advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/) ??
+      roster.members.find(refusesDirectory);
+    const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
+      (host) => !roster.members.includes(host) && !group.runsServerOn(host),
+    );
+    if (survivor !== undefined) await this.acceptLoss(survivor);
+    else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
+    else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+    else if (status === DOWN) return false;
+    else if (strays.length > 0) await this.stopMembers(strays);
+    else if (group.layout?.isChanging === true || problemsIn(output).includes('vedette group rebalance'))
+      await this.rebalance();
+    else if (this.unfinishedRestore !== null) await this.runCommand('restore', this.unfinishedRestore);
+    else if (this.interruptedRestore !== null && status !== HEALTHY && output.includes('restore'))
+      await this.runCommand('restore', this.interruptedRestore);
+    else return false;
+    return true;
+  }
+
+  private async acceptLoss(host: string): Promise<void> {
+    const { scene, roster, shell } = this.context;
+    const { status, output } = await this.runCommand('accept-loss', ['group', 'accept-loss', host]);
+    const [ranges, { backedUp }] = [lostRangesIn(output), this];
+    if (status !== 0 || ranges.length === 0 || backedUp === null) return;
+    const args = ['restore', '--from', BACKUP_LOCATION, roster.members.join(), '--slots', ranges.join()];
+    await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
+    if ((await this.runCommand('restore', args)).status !== 0) {
+      this.unfinishedRestore = args;
+      return;
+    }
+    const databases = finalMasters(scene).map(({ service }) => service.server.keyspace.databases[0]);
+    const missing = backedUp.find(
+      ({ key }) => isInRanges(key, ranges) && !databases.some((each) => each.exists(key)),
+    );
+    if (missing !== undefined) scene.violate(RULE, `the restore has not brought back ${missing.key}`);
+  }
+
+  private async rebalance(): Promise<void> {
+    const { roster } = this.context;
+    const { status, output } = await this.runCommand('rebalance', [
+      'group',
+      'rebalance',
+      roster.members.join(),
+    ]);
+    if (status !== 0 && mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+  }
+
+  private async restartWithMoreMemory(): Promise<void> {
+    this.context.scene.emit('repaired', 'more memory', '');
+    await this.updateMembers();
+  }
+
+  private async stopMembers(hosts: readonly string[]): Promise<void> {
+    const { scene, machines } = this.context;
+    scene.emit('repaired', 'a stop of members with an old list', hosts.join());
+    await Promise.all(hosts.map((host) => machines.stop(host)));
+    this.progressMs = scene.nowMs;
+  }
+
+  private async emptyDirectory(host: string): Promise<void> {
+    const { scene, machines } = this.context;
+    scene.emit('repaired', 'an empty data directory', host);
+    await machines.replaceDisk(host);
+    this.progressMs = scene.nowMs;
+  }
+
+  private async runCommand(name: string, args: readonly string[]): Promise<CommandResult> {
+    const { scene, shell } = this.context;
+    scene.emit('repaired', name, '');
+    const result = await shell.run(args, COMMAND_TIMEOUT_MS);
+    if (result.status === 0) this.progressMs = scene.nowMs;
+    else this.problem = `vedette ${args.join(' ')} fails: ${result.output.slice(-400).replaceAll('\n', ' ')}`;
+    return result;
+  }
+}
+
+/** The status prints its advice last. */
+function problemsIn(output: string): string {
+  return output.split('advice:')[0];
+}
+
+function mentionsMemory(output: string): boolean {
+  // Unequal limits that hold the data are only an advice.
+  return output.includes('too little memory') || problemsIn(output).includes('memory');
+}
