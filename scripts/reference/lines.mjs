@@ -15,6 +15,8 @@ export const LINES = {
       "with that timeout they elect immediately when the master's port refuses connections",
     'durable-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the master that they elect',
     'durable-handicap': '0 to 15; the lowest takes over among equal replicas. `vedette serve` measures it',
+    'memory-limit-floor':
+      'a master evicts nothing below this. `vedette serve` sets it for [data of a larger master](member.md#memory)',
     'memory-limit-divisor': 'the server uses `maxmemory` divided by this. `vedette serve --shards` sets it',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',

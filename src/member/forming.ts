@@ -141,7 +141,7 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
     );
   if (group === null && folder.shardDirectories.length > 0)
     refuse(
-      `has the data of shards, but not their member's state. Restore ${folder.statePath}, or empty the directory to copy the data from the other members.`,
+      `has the data of shards, but not their member's state. Restore ${folder.statePath}. Or, if \`vedette status\` shows a master for each of those shards, move the directory away, and the member copies the data from the others.`,
     );
   if (group !== null && (group.layout !== null) !== list.isCluster)
     refuse(

@@ -495,7 +495,7 @@ export class Member {
   }
 
   private strangerError(): ServeError {
-    const text = `the directory ${this.settings.directory} belongs to a different group than the other members. Empty it to join their group.`;
+    const text = `the directory ${this.settings.directory} belongs to a different group than the other members. If this directory has your data, the others may have formed a new group on empty or unmounted volumes: stop them, and start them with their own directories. Otherwise move this one away to join their group.`;
     return new ServeError('BAD_FOLDER', text);
   }
 

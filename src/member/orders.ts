@@ -1,6 +1,6 @@
 /** Carries out the orders that come to a member's port for peers, from `vedette group` or from another member. */
 import type { Logger } from '../base/log/logger.js';
-import { parseJson } from '../base/platform/json-shapes.js';
+import { count, parseJson } from '../base/platform/json-shapes.js';
 import type { Administrator } from './access/administrator.js';
 import type { Ledger } from './access/ledger.js';
 import { listChanges } from './access/listing.js';
@@ -9,6 +9,7 @@ import type { ServerLink } from './access/server-link.js';
 import type { Admitter } from './admission/admitter.js';
 import { decideFormation } from './decisions/formation.js';
 import { objectionToLoss } from './decisions/accept-loss.js';
+import { decideForcing } from './decisions/forced-layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { LocalView } from './decisions/local-view.js';
 import type { Folder } from './directory/folder.js';
@@ -40,7 +41,8 @@ export interface OrderContext {
 }
 
 /** These give data up, so they are judged by reports from after the request. */
-export const LOSSY_ORDERS: readonly Order[] = ['accept-loss', 'empty-shard', 'adopt-slots'];
+export const LOSSY_ORDERS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
+const LAYOUT_ORDERS: readonly Order[] = ['change-layout', 'finish-layout', 'force-layout', 'empty-shard'];
 
 export function carryOut(context: OrderContext, request: OrderRequest, done: OrderDone): void {
   const { order, subject } = request;
@@ -51,8 +53,7 @@ export function carryOut(context: OrderContext, request: OrderRequest, done: Ord
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`Received the admin command ${order}.`);
-  if (order === 'change-layout' || order === 'finish-layout' || order === 'empty-shard')
-    return changeLayout(context, order, subject, done);
+  if (LAYOUT_ORDERS.includes(order)) return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has stopped; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
@@ -92,6 +93,11 @@ function changeLayout(
   if (layouts === null) return done('this group was set up without --shards');
   if (!isRunning || !servers.haveBegun) return done('this member has not joined a group; try again');
   if (order === 'finish-layout') return layouts.request(decideFinish, done);
+  if (order === 'force-layout') {
+    const version = parseJson(subject, count);
+    if (version === null) return done('the requested version is not valid');
+    return layouts.request((groupView, layout) => decideForcing(groupView, layout, version), done, true);
+  }
   if (order === 'empty-shard') {
     const id = parseJson(subject, shardIdShape);
     if (id === null) return done('the requested shard is not valid');

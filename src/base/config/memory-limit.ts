@@ -5,3 +5,8 @@ import type { ConfigValues } from './directives/index.js';
 export function memoryLimitBytes(values: Pick<ConfigValues, 'maxmemory' | 'memory-limit-divisor'>): number {
   return Math.ceil(values.maxmemory / values['memory-limit-divisor']);
 }
+
+/** The limit above which a master evicts keys or refuses writes; 0 for none. A member raises it for data that a larger master has left. */
+export function evictionLimitBytes(values: ConfigValues): number {
+  return values.maxmemory === 0 ? 0 : Math.max(memoryLimitBytes(values), values['memory-limit-floor']);
+}

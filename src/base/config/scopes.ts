@@ -46,6 +46,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'cluster-shard-elections': '--cluster',
   'cluster-port': '--members',
   'memory-limit-divisor': '--shards',
+  'memory-limit-floor': 'maxmemory',
   'cluster-node-timeout': '--down-after',
   'availability-zone': '--zone',
   appendonly: 'appendfsync',

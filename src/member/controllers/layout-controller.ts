@@ -20,6 +20,8 @@ import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js'
 interface PendingChange {
   /** Returns the layout itself if it has the change, and a text if the change is refused. */
   readonly apply: (groupView: GroupView, layout: ShardedLayout) => ShardedLayout | string;
+  /** Without a majority this member commits the change alone. */
+  readonly isForced: boolean;
   readonly deadlineMs: number;
   readonly done: OrderDone;
 }
@@ -46,9 +48,9 @@ export class LayoutController {
   }
 
   /** Calls back when a committed layout has the change. */
-  request(apply: PendingChange['apply'], done: OrderDone): void {
+  request(apply: PendingChange['apply'], done: OrderDone, isForced = false): void {
     if (this.pending !== null) return done('another change of the layout is in progress; try again');
-    this.pending = { apply, done, deadlineMs: this.schedule.monotonicMs() + CHANGE_TIMEOUT_MS };
+    this.pending = { apply, done, isForced, deadlineMs: this.schedule.monotonicMs() + CHANGE_TIMEOUT_MS };
     this.schedule.onEvent();
   }
 
@@ -59,6 +61,10 @@ export class LayoutController {
       this.finish('most machines have not confirmed the change, which may still take effect; try again');
     if (folder.pending !== null || this.adopt(groupView)) return;
     const hasMajority = isLayoutMajority(layout, all);
+    if (!hasMajority && this.pending?.isForced === true) {
+      const forced = this.requested(groupView, layout);
+      if (forced !== null) return this.commit(group, forced);
+    }
     if (!hasMajority && own.layoutVote === undefined)
       this.finish('most machines do not answer, so the layout was not changed; try again');
     const isCoordinator =

@@ -3,15 +3,18 @@
  * its share of that budget. Pure.
  */
 import { formatBytes } from '../../operations/monitoring/format.js';
-import { shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
+import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { idleBytesOf, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import type { GroupView } from './group-view.js';
+import type { LocalView } from './local-view.js';
 import type { ShardView } from './shard-view.js';
 
 /** Machines of one type differ by this much, and so do the default budgets. */
 export const EQUAL_LIMIT_SHARE = 0.98;
+/** A report is older than the data, and a new master needs buffers for its replicas. */
+const FLOOR_MARGIN = 1.1;
 
 /** The layout has the memory of the machines that do not answer. Undefined for a member of 0.5.0. */
 export function memoryOf(groupView: GroupView, name: MemberName): MachineMemory | undefined {
@@ -34,32 +37,45 @@ export function limitOn(
   return memory && serverLimitBytes(memory, divisor, layout?.budgetsFollowLayout === true);
 }
 
+function presentLimitOn(groupView: GroupView, { named }: ShardView, name: MemberName): number | undefined {
+  return limitOn(groupView, name, named?.memoryDivisor ?? 1, shardedLayoutOf(groupView.group));
+}
+
+export function exceedsOwnLimit({ groupView, own, shard }: LocalView): boolean {
+  return (shard.master?.usedBytes ?? 0) > (presentLimitOn(groupView, shard, own.name) ?? Infinity);
+}
+
 /** Why a server with this limit would evict keys of the shard, or refuse its writes, although the present master does not; null if nothing shows that. */
-export function shortageAt(
-  groupView: GroupView,
-  { master, named }: ShardView,
-  limitBytes: number,
-): string | null {
+export function shortageAt(groupView: GroupView, shard: ShardView, limitBytes: number): string | null {
+  const { master } = shard;
   if (master?.usedBytes === undefined || master.usedBytes <= limitBytes) return null;
-  const presentBytes = limitOn(
-    groupView,
-    master.name,
-    named?.memoryDivisor ?? 1,
-    shardedLayoutOf(groupView.group),
-  );
+  const presentBytes = presentLimitOn(groupView, shard, master.name);
   if (limitBytes >= EQUAL_LIMIT_SHARE * (presentBytes ?? 0)) return null;
   return `the data need about ${formatBytes(master.usedBytes)}, and the limit there is ${formatBytes(limitBytes)}`;
 }
 
 /** The same for the server that the present layout would give this machine. */
 export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
-  const limitBytes = limitOn(
-    groupView,
-    name,
-    shard.named?.memoryDivisor ?? 1,
-    shardedLayoutOf(groupView.group),
-  );
+  const limitBytes = presentLimitOn(groupView, shard, name);
   return limitBytes === undefined ? null : shortageAt(groupView, shard, limitBytes);
+}
+
+/**
+ * The server's next `memory-limit-floor`. A replica has all data of its master whatever its own limit is, so a failover to it would
+ * lower the shard's limit. It keeps room for those data until they fit, or until no machine of the shard has a higher limit.
+ */
+export function decideFloor({ groupView, own, shard }: LocalView, floorBytes: number): number {
+  const { master, named, members } = shard;
+  const limitBytes = presentLimitOn(groupView, shard, own.name);
+  if (master?.usedBytes === undefined || limitBytes === undefined) return floorBytes;
+  const neededBytes = Math.ceil(FLOOR_MARGIN * master.usedBytes);
+  if (neededBytes <= limitBytes) return 0;
+  const limits = hostsOf(named ?? { members })
+    .filter((name) => !groupView.list.witnesses.includes(name))
+    .map((name) => presentLimitOn(groupView, shard, name));
+  const highestBytes = Math.max(...limits.filter((each) => each !== undefined));
+  if (limitBytes >= EQUAL_LIMIT_SHARE * highestBytes) return limits.includes(undefined) ? floorBytes : 0;
+  return master === own ? floorBytes : Math.min(neededBytes, highestBytes);
 }
 
 /** Why this machine must not get a server of the shard; null if it may. */
@@ -99,7 +115,15 @@ export function memoryNote(name: MemberName, shortage: string): Note {
   return {
     kind: 'weakness',
     text: `${name} has too little memory to become the master.`,
-    detail: `It would evict keys or refuse writes, because ${shortage}. It takes over only if no other replica can. Raise its maxmemory.`,
+    detail: `It takes over only if no other replica can, because ${shortage}. Raise its maxmemory.`,
+  };
+}
+
+export function floorNote(name: MemberName): Note {
+  return {
+    kind: 'weakness',
+    text: `${name} has more data than its memory limit allows.`,
+    detail: 'They come from a master with a higher limit, so it does not evict them. Raise its maxmemory.',
   };
 }
 

@@ -4,11 +4,15 @@ import { counted } from '../../operations/monitoring/format.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import { blockedMoveOf } from './capacity.js';
+import { abandonedMachines } from './forced-layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 import { machinesReplacedBy } from './layout-convergence.js';
+import { bestCopy } from './shard-view.js';
 
 export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[] {
+  const abandoned = abandonedMachines(groupView, layout);
+  if (abandoned.length > 0) return abandonmentNotes(groupView, abandoned);
   return [...capacityNotes(groupView), ...goalNotes(groupView, layout)];
 }
 
@@ -34,6 +38,25 @@ export function replacementNote(groupView: GroupView, layout: ShardedLayout): No
     `${own.name} is not ready before ${lost.join(' and ')} ${lost.length === 1 ? 'is' : 'are'} replaced in ${shardName(shard.named)}.`,
     'Do not restart another member meanwhile.',
   );
+}
+
+function abandonmentNotes({ own, list, shards }: GroupView, abandoned: readonly MemberName[]): Note[] {
+  // The same command then promotes the copy that is left.
+  const holder = shards
+    .flatMap(({ isWritable, servers }) =>
+      isWritable ? [] : (bestCopy(servers.filter(({ hasData }) => hasData)) ?? []),
+    )
+    .at(0);
+  if (own.name !== (holder?.name ?? list.names[0])) return [];
+  return [
+    {
+      kind: 'problem',
+      text: `The layout cannot change, because ${abandoned.join(', ')} do not answer.`,
+      detail:
+        'If they are only stopped or cut off, bring them back. To continue without them and their data:',
+      command: `vedette group accept-loss ${own.name}`,
+    },
+  ];
 }
 
 function capacityNotes(groupView: GroupView): Note[] {

@@ -36,8 +36,9 @@ export function headOf(
     );
 
   if (ownerAt(own) !== undefined) return null;
-  const owners = servers.flatMap((server) => ownerAt(server) ?? []).map(serverOf);
-  if (owners.length > 0 || servers.some(hasSlots))
+  // The machine that the shard is leaving may have the only copy.
+  const owners = shard.servers.flatMap((server) => ownerAt(server) ?? []).map(serverOf);
+  if (owners.length > 0 || shard.servers.some(hasSlots))
     return (
       owners.find((owner) => owner !== undefined && hasSlots(owner) && groupView.isLeader(owner)) ?? null
     );

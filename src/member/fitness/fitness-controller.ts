@@ -18,7 +18,7 @@ import { memberOfServer, serverAddress, type MemberName } from '../model/member-
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { memoryNote, shortageOn } from '../decisions/capacity.js';
+import { decideFloor, exceedsOwnLimit, floorNote, memoryNote, shortageOn } from '../decisions/capacity.js';
 import type { Leader } from '../decisions/shard-view.js';
 import type { Peers } from '../peers/peers.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
@@ -54,6 +54,8 @@ export class FitnessController {
   };
   /** Why this replica would evict keys as the master. */
   private shortage: string | null = null;
+  private floorBytes = 0;
+  private hasToldFloor = false;
   private hasToldHandicap = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
@@ -134,6 +136,7 @@ export class FitnessController {
       .serversOf(this.peerNames)
       .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
     this.tellHandicap(this.shortage === null ? handicapOf(own) : GREATEST_HANDICAP);
+    this.tellFloor(decideFloor(local, this.floorBytes));
     if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
 
     const weaknesses = weaknessesOf(own, others);
@@ -156,7 +159,19 @@ export class FitnessController {
       .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), WEAKNESS_NOTE_DELAY_MS))
       .filter((each) => isWorthNote(each, own, others, isMaster))
       .map((each) => weaknessNote(own, each))
-      .concat(linkNotes, this.shortage === null ? [] : [memoryNote(own.name, this.shortage)]);
+      .concat(linkNotes, this.memoryNotes(local));
+  }
+
+  private memoryNotes(local: LocalView): Note[] {
+    if (this.shortage !== null) return [memoryNote(local.own.name, this.shortage)];
+    return this.floorBytes > 0 && exceedsOwnLimit(local) ? [floorNote(local.own.name)] : [];
+  }
+
+  private tellFloor(floorBytes: number): void {
+    this.floorBytes = floorBytes;
+    this.hasToldFloor ||= floorBytes > 0;
+    if (this.hasToldFloor)
+      this.server?.ensure('floor', ['CONFIG', 'SET', 'memory-limit-floor', String(floorBytes)]);
   }
 
   private numberInView(name: string): number {

@@ -52,6 +52,7 @@ const ORDERS = [
   'prove-lead',
   'change-layout',
   'finish-layout',
+  'force-layout',
   'empty-shard',
   'adopt-slots',
 ] as const;
@@ -76,7 +77,7 @@ export interface PeerRequest {
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
   readonly hasReport?: boolean;
-  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, the `ShardId` of `empty-shard`, or the `serverName` that another order is for. */
+  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, the version of `force-layout`, the `ShardId` of `empty-shard`, or the `serverName` that another order is for. */
   readonly subject?: string;
   /** For `accept-loss` and `adopt-slots`: the slots whose keys the operator has given up. */
   readonly lostSlots?: string;

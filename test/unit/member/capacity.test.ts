@@ -66,6 +66,31 @@ test(
   },
 );
 
+test('a small member that has to take over evicts nothing, until all members are small', LIMIT, () => {
+  const world = new ServedWorld();
+  const small = { ...CACHE, maxMemoryBytes: 5 * MB };
+  for (const host of THREE.members) world.start(host, host === 'a' ? CACHE : small);
+  untilReady(world, THREE.members);
+  fill(world, 'a', 15, 100_000);
+  world.advance(3000);
+  for (let round = 0; round < 2; round++) {
+    const [master] = world.masters;
+    world.kill(master);
+    expect(call(world, master === 'b' ? 'c' : 'b', 'SET', 'k', '1')).toBe('OK');
+    world.advance(3000);
+    world.start(master);
+    untilReady(world, [master]);
+    world.advance(3000);
+    expect(call(world, 'b', 'DBSIZE')).toBe(61);
+  }
+  expect(world.notesOf('b').join()).toMatch(/too little memory|more data than its memory limit/);
+  world.kill('a');
+  world.start('a', small);
+  untilReady(world, ['a']);
+  world.advance(3000);
+  expect(call(world, 'b', 'DBSIZE')).toBeLessThan(61);
+});
+
 test('the default budget follows the layout and not the flags, and idle servers count', LIMIT, async () => {
   const totalMemoryBytes = 500 * MB;
   const options: ServedOptions = { ...THREE, shardCount: 1, totalMemoryBytes };

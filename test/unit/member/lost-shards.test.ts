@@ -217,3 +217,43 @@ test(
     expect(layoutAt(world, 'a').machines).toContain('d:6379');
   },
 );
+
+test.each([
+  ['a whole shard', SIX, 3, 4],
+  ['two of three', TWO_SHARDS, 2, 8],
+])('half of the machines or more get new names: %s', LIMIT, async (_name, options, lostCount, keyCount) => {
+  const world = formed(options);
+  fill(world, 'a', 2);
+  const lost = hostsOfShard(world, 2).slice(-lostCount);
+  for (const host of lost) world.kill(host);
+  const members = [
+    ...options.members.filter((host) => !lost.includes(host)),
+    ...lost.map((host) => `new-${host}`),
+  ];
+  restartWith(world, members, options);
+  world.advance(15_000);
+  const [, advice] = /vedette (group accept-loss \S+)/.exec(
+    (await vedette(world, `status ${members[0]}`)).output,
+  )!;
+  expect(await vedette(world, advice)).toMatchObject({
+    status: 0,
+    output: expect.stringContaining('out of the layout'),
+  });
+  untilConverged(world, members);
+  await untilHealthy(world, members[0]);
+  expect(call(world, members[0], 'DBSIZE')).toBe(keyCount);
+});
+
+test('disks that return after accept-loss do not bring their layout back', LIMIT, async () => {
+  const world = formed(TWO_SHARDS);
+  fill(world, 'a', 2);
+  world.kill('c');
+  expect(changeLayout(world, 'a', 3)).toBeNull();
+  world.advance(3000);
+  const { version } = layoutAt(world, 'a');
+  for (const host of ['a', 'b']) world.loseDisk(host);
+  world.start('c');
+  replaceDisks(world, ['a', 'b']);
+  expect((await vedette(world, 'group accept-loss c')).status).toBe(0);
+  expect(layoutAt(world, 'c').version).toBeGreaterThan(version + 1000);
+});

@@ -14,6 +14,8 @@ import { untilReport } from '../serve/orders.js';
 import { describeExtent, planLoss, prefixOf, refusalOf, type LossPlan } from './loss-plan.js';
 import { reopenLostSlots } from './lost-slots.js';
 
+const MAX_ATTEMPTS = 5;
+
 export interface LossOptions {
   readonly isDryRun?: boolean;
   /** Asked before whole slots are given up. */
@@ -28,10 +30,10 @@ export async function acceptLoss(
   { isDryRun, confirm }: LossOptions = {},
 ): Promise<void> {
   const plan = await checkedPlan(access, member);
-  const { promotions, emptied, lostSlots } = plan;
+  const { forcedVersion, abandoned, promotions, emptied, lostSlots } = plan;
   const lostCount = lostSlots?.size ?? 0;
   const refusals = [...plan.refusals];
-  if (promotions.length + lostCount === 0)
+  if (abandoned.length + promotions.length + lostCount === 0)
     throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
   for (const line of describeExtent(
     plan,
@@ -41,6 +43,7 @@ export async function acceptLoss(
   if (isDryRun === true) return screen.line('Nothing was changed.');
   if (lostCount > 0 && (await confirm?.()) === false) throw new ServeError('REFUSED', 'Nothing was changed.');
 
+  if (forcedVersion !== null) await sendWhenIdle(access, member, 'force-layout', String(forcedVersion));
   const ranges = lostSlots === null ? '' : formatSlots(lostSlots);
   const failures: string[] = [];
   for (const local of promotions) {
@@ -110,7 +113,7 @@ async function promote(
   const { own, shard } = local;
   const prefix = prefixOf(own.shard);
   const formerTerm = own.view?.term ?? 0;
-  await access.request(member, 'accept-loss', serverName(own.name, own.shard?.number), lostSlots);
+  await sendWhenIdle(access, member, 'accept-loss', serverName(own.name, own.shard?.number), lostSlots);
   // A member that has copied the data can take over before the next report.
   const hasMaster = (report: Report): boolean => {
     const view = serverIn(report, own.shard)?.view ?? null;
@@ -123,6 +126,23 @@ async function promote(
   screen.line(
     `${prefix}Warning: ${silent.join(', ')} did not answer. If they are only partitioned, they may still accept writes, which are lost when they reconnect to ${member}. In that case stop ${member} now, and start it with an empty data directory.`,
   );
+}
+
+/** A member refuses while it saves a layout, which the step before may have changed. @throws ServeError */
+async function sendWhenIdle(
+  access: MemberAccess,
+  ...request: Parameters<MemberAccess['request']>
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await access.request(...request);
+      return;
+    } catch (error) {
+      const isTemporary = error instanceof ServeError && error.message.endsWith('try again');
+      if (!isTemporary || attempt === MAX_ATTEMPTS) throw error;
+      await delay(access.machine.timers, ROUND_MS);
+    }
+  }
 }
 
 function silentIn({ groupView, shard }: LocalView): MemberName[] {

@@ -1,7 +1,8 @@
 /** What `vedette group accept-loss` would do at a member, and what that loses. Pure. */
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { objectionToLoss } from '../../../member/decisions/accept-loss.js';
-import type { GroupView } from '../../../member/decisions/group-view.js';
+import { abandonedMachines, forcedLayout } from '../../../member/decisions/forced-layout.js';
+import { GroupView } from '../../../member/decisions/group-view.js';
 import { LocalView } from '../../../member/decisions/local-view.js';
 import {
   describeLostSlots,
@@ -12,11 +13,16 @@ import {
   undecidedShards,
 } from '../../../member/decisions/recovery.js';
 import type { ShardView } from '../../../member/decisions/shard-view.js';
-import { shardName, type ShardId } from '../../../member/model/layout.js';
+import { shardedLayoutOf, shardName, type ShardId } from '../../../member/model/layout.js';
+import type { MemberName } from '../../../member/model/member-list.js';
 import { sentenceOf } from '../../../member/model/report.js';
 import { counted } from '../../../operations/monitoring/format.js';
 
 export interface LossPlan {
+  /** The version of the layout that outranks those on the lost disks; null without `--shards`, or if the layout cannot change. */
+  readonly forcedVersion: number | null;
+  /** The machines that this layout gives up without a majority. */
+  readonly abandoned: readonly MemberName[];
   /** The member's servers that become masters with their data. */
   readonly promotions: readonly LocalView[];
   /** The shards without any data, which begin anew. */
@@ -28,6 +34,21 @@ export interface LossPlan {
 }
 
 export function planLoss(groupView: GroupView): LossPlan {
+  const { own, group, contacts, all } = groupView;
+  const layout = shardedLayoutOf(group);
+  // Members of 0.5.0 report no memory, and do not know the order.
+  const forced =
+    layout && all.every(({ memory }) => memory !== undefined) ? forcedLayout(groupView, layout) : null;
+  if (layout === null || forced === null)
+    return { forcedVersion: null, abandoned: [], ...planShards(groupView) };
+  return {
+    forcedVersion: forced.version,
+    abandoned: abandonedMachines(groupView, layout),
+    ...planShards(new GroupView(own, { ...group, layout: forced }, contacts)),
+  };
+}
+
+function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'abandoned'> {
   const { own, list } = groupView;
   const promotions: LocalView[] = [];
   const refusals = new Map<ShardView, string>();
@@ -67,7 +88,7 @@ export function prefixOf(shard: ShardId | undefined): string {
 
 /** @param formatTime takes a Unix time in milliseconds */
 export function describeExtent(
-  { promotions, emptied, lostSlots }: LossPlan,
+  { abandoned, promotions, emptied, lostSlots }: LossPlan,
   formatTime: (ms: number) => string,
 ): string[] {
   const lines = promotions.map(({ own: { name, shard, hasData, dataset } }) => {
@@ -79,6 +100,7 @@ export function describeExtent(
         : `, and has stored nothing since ${formatTime(dataset.lastWriteMs)}`;
     return `${prefixOf(shard)}This continues with ${data} of ${name}, which may lack the last writes${end}.`;
   });
+  if (abandoned.length > 0) lines.unshift(`This takes ${abandoned.join(', ')} out of the layout.`);
   for (const shard of emptied)
     lines.push(`No running member has data of ${describeShard(shard)}, so it begins empty.`);
   if (lostSlots === null)

@@ -8,6 +8,7 @@ const none = { effect: 'none' } as const;
 export const memoryDirectives = {
   maxmemory: memory({ default: 0, min: 0, max: SAFE_MAX }),
   'memory-limit-divisor': integer({ default: 1, min: 1, max: INT_MAX }),
+  'memory-limit-floor': memory({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true }),
   'maxmemory-policy': choice(
     [
       'volatile-lru',

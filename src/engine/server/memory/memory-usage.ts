@@ -4,7 +4,7 @@
  * `maxmemory` is compared with the server's own count of its dataset, buffers, scripts and backlog, because the system's figure
  * covers the whole process and falls only after garbage collection. process-memory.ts watches that figure.
  */
-import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
+import { evictionLimitBytes, memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
@@ -57,9 +57,10 @@ export class MemoryUsage implements Gate {
   /** Called when all parts whose memory counts are composed. */
   start(): void {
     const { config } = this.server;
-    config.follow(['maxmemory', 'memory-limit-divisor', 'maxmemory-clients'], () => this.check());
+    const limits = ['maxmemory', 'memory-limit-divisor', 'memory-limit-floor'] as const;
+    config.follow([...limits, 'maxmemory-clients'], () => this.check());
     config.follow(['maxmemory'], ({ maxmemory }) => this.process.checkMaxmemory(maxmemory));
-    config.follow(['maxmemory', 'memory-limit-divisor'], () => {
+    config.follow(limits, () => {
       if (!this.isWithinLimit()) this.scheduleEviction();
     });
   }
@@ -152,7 +153,7 @@ export class MemoryUsage implements Gate {
   }
 
   isWithinLimit(): boolean {
-    const maxmemory = memoryLimitBytes(this.server.config.values);
+    const maxmemory = evictionLimitBytes(this.server.config.values);
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
     const roomBytes = maxmemory - usedBytes - UNNOTED_BYTES;
@@ -162,7 +163,7 @@ export class MemoryUsage implements Gate {
 
   get fitsWithoutClients(): boolean {
     const { clients, config } = this.server;
-    return this.read() - this.notCountedBytes - clients.memoryBytes <= memoryLimitBytes(config.values);
+    return this.read() - this.notCountedBytes - clients.memoryBytes <= evictionLimitBytes(config.values);
   }
 
   /** The error for a slot move that needs more than `maxmemory`. */

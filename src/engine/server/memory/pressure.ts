@@ -2,7 +2,7 @@
  * Releases the memory that is not data before a write is refused: the stream for replicas that writes do not need, cached scripts, and the
  * output of clients that do not read. All of it can be had again, or belongs to the one who has caused the shortage.
  */
-import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
+import { evictionLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Server } from '../server.js';
 import type { ProcessMemory } from './process-memory.js';
 import { StalledReaders } from './stalled-readers.js';
@@ -87,7 +87,7 @@ export class MemoryPressure {
   private get lastingExcessBytes(): number {
     const { memory, clients, config } = this.server;
     const outputBytes = this.evictsClients ? clients.evictableOutputBytes : 0;
-    return memory.read() - memory.notCountedBytes - outputBytes - memoryLimitBytes(config.values);
+    return memory.read() - memory.notCountedBytes - outputBytes - evictionLimitBytes(config.values);
   }
 
   /** A search looks at all clients, so a flood of refused writes must not start one each. */

@@ -74,8 +74,8 @@ export class AcceptedLosses {
 
 /** The ranges of the slots whose keys a message gives up, such as `0-99` and `100`. */
 export function lostRangesIn(output: string): string[] {
-  const lists = output.matchAll(/all keys of slots (\d+(?:-\d+)?(?:, \d+(?:-\d+)?)*)/g);
-  return [...lists].flatMap(([, list]) => list.split(', '));
+  const lists = output.matchAll(/all keys of slots (\d+(?:-\d+)?(?:,\d+(?:-\d+)?)*)/g);
+  return [...lists].flatMap(([, list]) => list.split(','));
 }
 
 export function isInRanges(key: string, ranges: readonly string[]): boolean {
