@@ -25,8 +25,8 @@ import { ProxyLatencies } from './peers/proxy-latencies.js';
 import type { Peers } from './peers/peers.js';
 import {
   askMember,
-  type OrderRequest,
-  type OrderDone,
+  type AdminRequest,
+  type AdminCallback,
   type PeerAnswer,
   type PeerRequest,
   type Topic,
@@ -54,7 +54,7 @@ interface ExchangeOwner {
   offset(): number | null;
   push(topic: Topic): void;
   proxy(): Proxy | null;
-  carryOut(request: OrderRequest, done: OrderDone): void;
+  executeAdminCommand(request: AdminRequest, done: AdminCallback): void;
 }
 
 export class Exchange {
@@ -174,7 +174,7 @@ export class Exchange {
     this.noteSender(request, entry);
     if (order === null)
       return reply(this.answerTo(request, entry), request.subscribes && this.subscription(request, entry));
-    this.owner.carryOut(
+    this.owner.executeAdminCommand(
       { order, subject: request.subject ?? '', lostSlots: request.lostSlots ?? '' },
       (refusal, results) =>
         reply(

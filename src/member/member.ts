@@ -41,13 +41,13 @@ import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
-import { carryOut, LOSSY_ORDERS, type OrderContext } from './orders.js';
+import { executeAdminCommand, LOSSY_COMMANDS, type AdminContext } from './admin-commands.js';
 import { namesToAsk } from './decisions/watched-members.js';
-import { ownReport, type MemberParts } from './own-report.js';
+import { localReport, type MemberParts } from './local-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
-import type { OrderDone, OrderRequest } from './peers/protocol.js';
+import type { AdminCallback, AdminRequest } from './peers/protocol.js';
 import { Repair } from './repair/repair.js';
 import type { Servers } from './supervision/servers.js';
 import { ShardServers } from './supervision/shard-servers.js';
@@ -160,7 +160,7 @@ export class Member {
         offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
-        carryOut: (request, done) => this.takeOrder(request, done),
+        executeAdminCommand: (request, done) => this.takeOrder(request, done),
       },
     );
     const context = {
@@ -228,7 +228,7 @@ export class Member {
 
   get report(): Report {
     const { phase, isReady, isLeaving, backup, trouble } = this;
-    return ownReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
+    return localReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
   }
 
   /** The reports of the other members that answer. */
@@ -510,14 +510,14 @@ export class Member {
     });
   }
 
-  private takeOrder(request: OrderRequest, done: OrderDone): void {
-    const carry = (): void => carryOut(this.orderContext(), request, done);
+  private takeOrder(request: AdminRequest, done: AdminCallback): void {
+    const carry = (): void => executeAdminCommand(this.orderContext(), request, done);
     // A member with more of the data may have come back since the last reports.
-    if (LOSSY_ORDERS.includes(request.order)) this.peers.afterRound(carry);
+    if (LOSSY_COMMANDS.includes(request.order)) this.peers.afterRound(carry);
     else carry();
   }
 
-  private orderContext(): OrderContext {
+  private orderContext(): AdminContext {
     const { report, secretController, admitter } = this;
     return {
       ...this.parts,

@@ -34,7 +34,7 @@ import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';
 import { serverLines } from './components/configuration.js';
 import { ServerProcess } from './components/server-process.js';
-import type { OrderDone } from './peers/protocol.js';
+import type { AdminCallback } from './peers/protocol.js';
 import { CUTOVER_POLL_MS, CUTOVER_TIMEOUT_MS, SOURCE_TIMEOUT_MS } from './times.js';
 
 type Done = (refusal: string | null) => void;
@@ -79,12 +79,12 @@ export class MoveIn {
   }
 
   /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */
-  takeOver(fences: boolean, done: OrderDone): void {
+  takeOver(fences: boolean, done: AdminCallback): void {
     if (this.isTakingOver) return done('another cutover is in progress');
     if (!this.isCurrent) return done('the copy of the data is not complete yet');
     this.isTakingOver = true;
     const connection = this.connect();
-    const finish: OrderDone = (refusal, results) => {
+    const finish: AdminCallback = (refusal, results) => {
       connection.close();
       this.isTakingOver = false;
       done(refusal, results);
@@ -244,7 +244,7 @@ export class MoveIn {
     connection: ClientConnection,
     { servers, unreachable }: Inventory,
     record: MigrationRecord,
-    done: OrderDone,
+    done: AdminCallback,
   ): void {
     const [master] = servers;
     const advice = 'Stop its writers yourself, and give --writers-stopped.';

@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { LocalView } from '../decisions/local-view.js';
-import { hasJoinedShard, headOf } from '../decisions/shard.js';
+import { hasJoinedShard, masterToFollow } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { serverAddress, serverName, SHARD_BUS_OFFSET } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
@@ -33,7 +33,7 @@ export class ClusterController implements Controller {
   readonly witness = null;
   readonly server: ServerProcess;
   readonly recovery: SlotRecovery;
-  private readonly conditions: ConditionTimer<'out' | 'ghosts'>;
+  private readonly conditions: ConditionTimer<'out' | 'stale nodes'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -70,12 +70,12 @@ export class ClusterController implements Controller {
     const isMember = shard.members.includes(own.name);
     const { view } = server;
     const connected = new Set(view?.nodes.filter(({ isConnected }) => isConnected).map(({ id }) => id));
-    const strangers = groupView.servers.filter(
+    const unmet = groupView.servers.filter(
       (other) => other !== own && other.view !== null && !connected.has(other.view.node?.id ?? ''),
     );
     const holders = isMember ? shard.servers.filter(({ hasData }) => hasData) : [];
     const hasHolder = holders.length > 0;
-    const isHeadless = hasHolder && shard.master?.hasData !== true;
+    const lacksMaster = hasHolder && shard.master?.hasData !== true;
     const isStuck = conditions.hasHeld(
       'out',
       hasHolder && shard.isDown,
@@ -84,19 +84,20 @@ export class ClusterController implements Controller {
     const isOnlyLoss = holders.length + 1 >= shard.members.length;
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
-      context.serverFiles.hasNodesFile || (groupView.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
+      context.serverFiles.hasNodesFile ||
+      (groupView.hasAskedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
     if (server.rest !== null && mayStart) {
       this.readFolder();
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
     if (view !== null) {
-      this.meet(strangers);
-      this.forgetGhosts(local, view);
+      this.meet(unmet);
+      this.forgetStaleNodes(local, view);
       if (layout !== null && isMember) this.takePlace(local, layout, view);
     }
 
     const works = view?.info.get('cluster_state') === 'ok' && (!isMember || view.shared.isInSync);
-    const isAcknowledged = strangers.length === 0;
+    const isAcknowledged = unmet.length === 0;
     const notes = [
       ...(hasHolder ? outageNotes(local) : []),
       ...(isStuck && !mayStart
@@ -122,8 +123,8 @@ export class ClusterController implements Controller {
     this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
   }
 
-  private meet(strangers: readonly ServerReport[]): void {
-    for (const { name, shard } of strangers) {
+  private meet(unmet: readonly ServerReport[]): void {
+    for (const { name, shard } of unmet) {
       if (!this.isDue(`meet ${serverName(name, shard?.number)}`)) continue;
       const { host, port } = serverAddress(name, { list: this.context.settings.list, shard });
       const { network, platform } = this.context.machine;
@@ -137,12 +138,12 @@ export class ClusterController implements Controller {
   }
 
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
-  private forgetGhosts({ groupView }: LocalView, view: OwnServer): void {
+  private forgetStaleNodes({ groupView }: LocalView, view: OwnServer): void {
     const { nodes } = view;
     const isWhole = (): boolean =>
       groupView.expectedServers?.every((server) => server.view !== null) === true;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
-    const ghosts = nodes.filter(
+    const staleNodes = nodes.filter(
       ({ id, slots, flags, isConnected }) =>
         id !== ownMaster &&
         slots.length === 0 &&
@@ -153,13 +154,13 @@ export class ClusterController implements Controller {
     // A FORGET of a dead master with slots would spread, and that shard would get no votes.
     if (
       !this.conditions.isDue(
-        'ghosts',
-        ghosts.length > 0 && knowsAllOwners(view) && isWhole(),
+        'stale nodes',
+        staleNodes.length > 0 && knowsAllOwners(view) && isWhole(),
         PEER_TIMEOUT_MS,
       )
     )
       return;
-    for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
+    for (const { id } of staleNodes) this.server.order(['CLUSTER', 'FORGET', id]);
   }
 
   private takePlace(local: LocalView, layout: Layout, view: OwnServer): void {
@@ -179,16 +180,21 @@ export class ClusterController implements Controller {
       return;
     }
     if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(shard, nodes)) return;
-    const head = headOf(local, nodes);
-    const headId = head?.view?.node?.id;
+    const target = masterToFollow(local, nodes);
+    const masterNodeId = target?.view?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
-    if (head === own && ownMaster !== null && this.isDue('detach')) {
+    if (target === own && ownMaster !== null && this.isDue('detach')) {
       // No failover replaces a master without slots, and a replica of another shard has to leave it.
       server.order(['CLUSTER', 'RESET', 'SOFT']);
-    } else if (head !== null && head !== own && headId !== undefined && headId !== ownMaster) {
-      const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
+    } else if (
+      target !== null &&
+      target !== own &&
+      masterNodeId !== undefined &&
+      masterNodeId !== ownMaster
+    ) {
+      const isKnown = nodes.some(({ id, masterId }) => id === masterNodeId && masterId === null);
       if (isKnown && placement.mayCopy(shard) && this.isDue('replicate'))
-        server.order(['CLUSTER', 'REPLICATE', headId]);
+        server.order(['CLUSTER', 'REPLICATE', masterNodeId]);
     }
   }
 

@@ -14,7 +14,7 @@ import {
 } from '../model/layout.js';
 import { newestLayoutIn, type Group } from '../model/report.js';
 import { hasReached, type Schedule } from '../model/schedule.js';
-import type { OrderDone } from '../peers/protocol.js';
+import type { AdminCallback } from '../peers/protocol.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
 
 interface PendingChange {
@@ -23,7 +23,7 @@ interface PendingChange {
   /** Without a majority this member commits the change alone. */
   readonly isForced: boolean;
   readonly deadlineMs: number;
-  readonly done: OrderDone;
+  readonly done: AdminCallback;
 }
 
 export class LayoutController {
@@ -48,7 +48,7 @@ export class LayoutController {
   }
 
   /** Calls back when a committed layout has the change. */
-  request(apply: PendingChange['apply'], done: OrderDone, isForced = false): void {
+  request(apply: PendingChange['apply'], done: AdminCallback, isForced = false): void {
     if (this.pending !== null) return done('another change of the layout is in progress; try again');
     this.pending = { apply, done, isForced, deadlineMs: this.schedule.monotonicMs() + CHANGE_TIMEOUT_MS };
     this.schedule.onEvent();

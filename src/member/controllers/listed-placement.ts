@@ -4,7 +4,7 @@ import type { ServerProcess } from '../components/server-process.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import type { LocalView } from '../decisions/local-view.js';
-import { shouldTakeBack } from '../decisions/shard.js';
+import { shouldTakeBack } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Layout, Shard } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';

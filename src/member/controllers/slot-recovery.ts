@@ -9,7 +9,7 @@ import {
   areAllSlotsServed,
   describeLostSlots,
   describeShard,
-  fateOf,
+  dataStateOf,
   planRecovery,
   unclaimedSlots,
   undecidedShards,
@@ -43,7 +43,7 @@ export class SlotRecovery {
     )
       return [];
     const loss = describeLostSlots(unclaimed);
-    if (fateOf(groupView, shard) === 'empty') {
+    if (dataStateOf(groupView, shard) === 'empty') {
       const empty = shard.servers.map(({ name }) => name).sort();
       return [
         {
@@ -55,7 +55,7 @@ export class SlotRecovery {
         },
       ];
     }
-    if (groupView.shards.some((each) => fateOf(groupView, each) === 'empty' && each.servers.length > 0))
+    if (groupView.shards.some((each) => dataStateOf(groupView, each) === 'empty' && each.servers.length > 0))
       return [];
     if (groupView.shards.find(({ master }) => master !== null)?.master !== own) return [];
     // The machines of a lost shard that have been replaced run no server of it yet.
@@ -80,16 +80,16 @@ export class SlotRecovery {
 
   /** Makes this master the owner of slots that no shard has. */
   adopt(local: LocalView, slots: SlotSet, done: Done): void {
-    const objection = this.objectionToAdoption(local, slots);
+    const objection = this.refusalOfAdoption(local, slots);
     if (objection === null) this.server.order([MEMBER_COMMAND, 'ADOPT', formatRanges(slots)], done);
     else done(objection);
   }
 
-  private objectionToAdoption({ groupView, shard, own }: LocalView, slots: SlotSet): string | null {
+  private refusalOfAdoption({ groupView, shard, own }: LocalView, slots: SlotSet): string | null {
     const nodes = this.server.view?.nodes ?? [];
     const [undecided] = undecidedShards(groupView);
     if (undecided !== undefined) return `${describeShard(undecided)} has no master, and may have these slots`;
-    if (fateOf(groupView, shard) === 'led' && shard.master !== own)
+    if (dataStateOf(groupView, shard) === 'led' && shard.master !== own)
       return `${shard.leader?.name} is the master of its shard`;
     const unclaimed = unclaimedSlots(groupView);
     if (unclaimed === null || !slots.isSubsetOf(unclaimed))

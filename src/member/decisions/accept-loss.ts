@@ -1,10 +1,10 @@
 /** The reasons against `accept-loss`. Pure. */
 import { serverIn, type ServerReport } from '../model/report.js';
 import type { LocalView } from './local-view.js';
-import { bestCopy } from './shard-view.js';
+import { mostCurrentServer } from './shard-view.js';
 
 /** Why `accept-loss` at this server would give up more than is lost; null if nothing shows that. */
-export function objectionToLoss(local: LocalView): string | null {
+export function refusalOfLoss(local: LocalView): string | null {
   const { groupView, own, shard } = local;
   if (shard.isWritable)
     return `the ${groupView.list.isCluster ? 'shard' : 'group'} is available, and ${shard.leader?.name} is its master`;
@@ -20,7 +20,7 @@ export function objectionToLoss(local: LocalView): string | null {
   const starting = holders.find((each) => each !== own && each.view === null && each.trouble === undefined);
   if (starting !== undefined)
     return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
-  const best = bestCopy(holders) ?? own;
+  const best = mostCurrentServer(holders) ?? own;
   return best === own ? null : `${best.name} has more of the data; name that member`;
 }
 

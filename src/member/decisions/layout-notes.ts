@@ -8,7 +8,7 @@ import { abandonedMachines } from './forced-layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 import { machinesReplacedBy } from './layout-convergence.js';
-import { bestCopy } from './shard-view.js';
+import { mostCurrentServer } from './shard-view.js';
 
 export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[] {
   const abandoned = abandonedMachines(groupView, layout);
@@ -44,7 +44,7 @@ function abandonmentNotes({ own, list, shards }: GroupView, abandoned: readonly 
   // The same command then promotes the copy that is left.
   const holder = shards
     .flatMap(({ isWritable, servers }) =>
-      isWritable ? [] : (bestCopy(servers.filter(({ hasData }) => hasData)) ?? []),
+      isWritable ? [] : (mostCurrentServer(servers.filter(({ hasData }) => hasData)) ?? []),
     )
     .at(0);
   if (own.name !== (holder?.name ?? list.names[0])) return [];

@@ -19,7 +19,7 @@ import { crowdedMachine, EQUAL_LIMIT_SHARE, limitOn, shortageAt } from './capaci
 import type { GroupView } from './group-view.js';
 import { zonesIn, type ZoneOf } from './layout.js';
 import { placeShards } from './placement.js';
-import { describeShard, fateOf, undecidedShards } from './recovery.js';
+import { describeShard, dataStateOf, undecidedShards } from './recovery.js';
 import type { ShardView } from './shard-view.js';
 
 /** @param reports those of all members */
@@ -148,12 +148,12 @@ export function decideFinish(groupView: GroupView, layout: ShardedLayout): Shard
   if (draining !== undefined) return `${shardName(draining)} has not been removed yet`;
   const next = finishedLayout(layout);
   const objections = groupView.shards.map((shard, index) =>
-    objectionToLimit(groupView, shard, layout, next, index),
+    refusalOfLimit(groupView, shard, layout, next, index),
   );
   return objections.find((objection) => objection !== null) ?? next;
 }
 
-function objectionToLimit(
+function refusalOfLimit(
   groupView: GroupView,
   shard: ShardView,
   layout: ShardedLayout,
@@ -189,7 +189,7 @@ export function decideEmptying(
   if (index < 0) return `the layout has no ${shardName(id)}`;
   const shard = layout.shards[index];
   if (shard.since !== id.since) return layout;
-  if (fateOf(groupView, groupView.shards[index]) !== 'empty')
+  if (dataStateOf(groupView, groupView.shards[index]) !== 'empty')
     return `a machine of ${shardName(id)} has its data, or may have them`;
   const [undecided] = undecidedShards(groupView);
   if (undecided !== undefined)

@@ -11,8 +11,8 @@ import type { MemberName } from '../model/member-list.js';
 import type { Loss, Note } from '../model/note-kinds.js';
 import type { AwaitedMember, ServerReport, ServerWait } from '../model/report.js';
 import type { LocalView } from './local-view.js';
-import { describeLostSlots, fateOf, planRecovery, unclaimedSlots } from './recovery.js';
-import { bestCopy } from './shard-view.js';
+import { describeLostSlots, dataStateOf, planRecovery, unclaimedSlots } from './recovery.js';
+import { mostCurrentServer } from './shard-view.js';
 
 export function outageNotes(local: LocalView): Note[] {
   const { groupView, shard, dataMembers } = local;
@@ -22,7 +22,7 @@ export function outageNotes(local: LocalView): Note[] {
   const holders = servers.filter(({ hasData }) => hasData);
   const voters = holders.filter(({ view }) => view?.wait?.reason !== 'no-vote');
   // The server with the longest history has the best chance, so its reason is that of the group.
-  const speaker = bestCopy(voters.filter(({ view }) => view?.wait !== undefined));
+  const speaker = mostCurrentServer(voters.filter(({ view }) => view?.wait !== undefined));
   const reported =
     voters.length === 0 ? waitForAnyVoter(local) : (speaker?.view?.wait ?? waitForPlainMaster(voters));
   if (reported === undefined) return [];
@@ -30,7 +30,7 @@ export function outageNotes(local: LocalView): Note[] {
   // A member that is starting, or has corrupt files, may have later writes.
   const areCopiesKnown =
     holders.every(({ view }) => view !== null) && servers.every(({ trouble }) => trouble === undefined);
-  const best = bestCopy(holders);
+  const best = mostCurrentServer(holders);
   const loss = areCopiesKnown ? lossIn(wait, local, best?.name ?? null) : null;
   if (loss !== null)
     return [noteOfLoss(loss, reasonOfLoss(wait, loss, lostSlotsOf(local, best)), dataMembers)];
@@ -70,7 +70,7 @@ function lossIn(
   { groupView, shard }: LocalView,
   best: MemberName | null,
 ): Loss | null {
-  const fateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
+  const dataStateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
     const report = groupView.reportOf(name);
     const server = shard.serverOf(name);
     const isEmpty = server?.hasData === false && report?.list.witnesses.includes(name) === false;
@@ -89,7 +89,7 @@ function lossIn(
     'newcomers',
     'outdated',
     'silent',
-  ].map((fate) => namesOf(voters.filter((voter) => fateOf(voter) === fate)));
+  ].map((fate) => namesOf(voters.filter((voter) => dataStateOf(voter) === fate)));
   if (!needsVoters || voters.length === 0 || running.length > 0) return null;
   return { empty, newcomers, outdated, silent, best, lacksMasters: reason === 'masters' };
 }
@@ -111,7 +111,7 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
 function lostSlotsOf({ groupView, shard }: LocalView, best: ServerReport | null): SlotSet | null {
   const plan = best?.view?.node ? planRecovery(groupView, shard, best) : null;
   if (plan === null || typeof plan === 'string') return null;
-  const isAnySilent = groupView.shards.some((each) => fateOf(groupView, each) === 'unknown');
+  const isAnySilent = groupView.shards.some((each) => dataStateOf(groupView, each) === 'unknown');
   const slots = (isAnySilent ? null : unclaimedSlots(groupView)) ?? plan.lost;
   return slots.size === 0 ? null : slots;
 }

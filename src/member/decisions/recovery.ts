@@ -9,13 +9,13 @@ import { shortName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
 import { formatSlots, parseSlots } from '../model/slot-ranges.js';
 import type { GroupView } from './group-view.js';
-import { bestCopy, type ShardView } from './shard-view.js';
+import { mostCurrentServer, type ShardView } from './shard-view.js';
 
 /**
  * `led`: a master has its data. `down`: a server has them, or an older state of them. `empty`: no machine has any.
  * `unknown`: a machine that may have them does not answer, or its server does not run.
  */
-export type ShardFate = 'led' | 'down' | 'empty' | 'unknown';
+export type ShardDataState = 'led' | 'down' | 'empty' | 'unknown';
 
 export interface Recovery {
   /** The slots that the shard has afterwards. */
@@ -24,7 +24,7 @@ export interface Recovery {
   readonly lost: SlotSet;
 }
 
-export function fateOf(groupView: GroupView, shard: ShardView): ShardFate {
+export function dataStateOf(groupView: GroupView, shard: ShardView): ShardDataState {
   const { master, servers, named, members } = shard;
   if (master !== null && (master.hasData || shard.slotCount > 0)) return 'led';
   if (servers.some(({ hasData, view }) => hasData && view !== null)) return 'down';
@@ -57,7 +57,7 @@ export function unclaimedSlots(groupView: GroupView): SlotSet | null {
 
 /** The shards without a master that are not known to be empty. They may have the unclaimed slots, so nobody else may take those. */
 export function undecidedShards(groupView: GroupView): ShardView[] {
-  return groupView.shards.filter((shard) => ['down', 'unknown'].includes(fateOf(groupView, shard)));
+  return groupView.shards.filter((shard) => ['down', 'unknown'].includes(dataStateOf(groupView, shard)));
 }
 
 /** For the server with the best copy of a shard that takes no writes. A text is the reason against it, and null stands for an earlier release. */
@@ -74,13 +74,13 @@ export function planRecovery(
   for (const other of others) {
     const theirs = parseSlots(copyOf(groupView, other)?.view?.node?.ranges ?? '');
     // If two outdated copies have a slot, the bus knows to which one it has moved.
-    slots.deleteAll(fateOf(groupView, other) === 'led' ? theirs : theirs.difference(assigned));
+    slots.deleteAll(dataStateOf(groupView, other) === 'led' ? theirs : theirs.difference(assigned));
   }
   const moved = slots.difference(assigned);
-  const silent = others.find((other) => fateOf(groupView, other) === 'unknown');
+  const silent = others.find((other) => dataStateOf(groupView, other) === 'unknown');
   if (moved.size > 0 && silent !== undefined)
     return `slots ${formatSlots(moved)} have moved away since, and may be at ${describeShard(silent)}; start its members first`;
-  const isLast = others.every((other) => fateOf(groupView, other) === 'led');
+  const isLast = others.every((other) => dataStateOf(groupView, other) === 'led');
   const lost = isLast ? unclaimed : unclaimed.intersection(assigned);
   slots.addAll(lost);
   return { slots, lost };
@@ -97,7 +97,7 @@ export function describeLostSlots(slots: SlotSet): string {
 
 /** The server whose data the shard has, or would continue with. */
 function copyOf(groupView: GroupView, shard: ShardView): ServerReport | null {
-  return fateOf(groupView, shard) === 'led'
+  return dataStateOf(groupView, shard) === 'led'
     ? shard.master
-    : bestCopy(shard.servers.filter(({ hasData }) => hasData));
+    : mostCurrentServer(shard.servers.filter(({ hasData }) => hasData));
 }

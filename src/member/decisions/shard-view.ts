@@ -110,7 +110,7 @@ export function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): 
 }
 
 /** The server with the most data; null if none of these runs. A replica can seem to be ahead of its master, because their reports are from different moments. */
-export function bestCopy(servers: readonly ServerReport[]): ServerReport | null {
+export function mostCurrentServer(servers: readonly ServerReport[]): ServerReport | null {
   const longest = servers
     .flatMap((server) => (server.view === null ? [] : { server, history: historyOf(server.view) }))
     .sort((a, b) => compareHistories(b.history, a.history) || (a.server.name < b.server.name ? -1 : 1))

@@ -12,7 +12,7 @@ import {
   type HandOver,
 } from '../decisions/fitness.js';
 import type { LocalView } from '../decisions/local-view.js';
-import { isSpreadEvenlyWith } from '../decisions/shard.js';
+import { isSpreadEvenlyWith } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { memberOfServer, serverAddress, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';

@@ -57,7 +57,7 @@ const ORDERS = [
   'adopt-slots',
 ] as const;
 export type Order = (typeof ORDERS)[number];
-export type OrderRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
+export type AdminRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
 
 /** The users of a member's `--config`, without their permissions (access/file-users.ts). */
 export interface FileLogins {
@@ -127,7 +127,10 @@ export interface PeerAnswer {
 }
 
 /** Takes the reason against an order, or null and the order's results. */
-export type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
+export type AdminCallback = (
+  refusal: string | null,
+  results?: Pick<PeerAnswer, 'changes' | 'remarks'>,
+) => void;
 
 const waitsShape: Shape<ProxyWaits> = v.object({
   id: hex,

@@ -1,6 +1,6 @@
 /** When members name `accept-loss`, and when they refuse it. The time is virtual. */
 import { expect, test } from 'vitest';
-import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
+import { refusalOfLoss } from '../../../src/member/decisions/accept-loss.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
@@ -8,7 +8,7 @@ import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 test('it is refused while a member with data is starting', () => {
   const waiting = reportOf('b:6379', { isInSync: false });
   for (const phase of ['running', 'retired'])
-    expect(objectionToLoss(localViewOf(waiting, reportOf('c:6379', null, { phase })))).toContain(
+    expect(refusalOfLoss(localViewOf(waiting, reportOf('c:6379', null, { phase })))).toContain(
       'c:6379 is starting',
     );
 });
@@ -16,8 +16,8 @@ test('it is refused while a member with data is starting', () => {
 test('the stale claim of a replaced master does not make the group available', () => {
   const stale = reportOf('a:6379', { isLeading: true, term: 5 });
   const latest = reportOf('b:6379', { isLeading: true, isInSync: false, term: 6 });
-  expect(objectionToLoss(localViewOf(latest, stale))).toBeNull();
-  expect(objectionToLoss(localViewOf(stale, latest))).toContain('b:6379 has more of the data');
+  expect(refusalOfLoss(localViewOf(latest, stale))).toBeNull();
+  expect(refusalOfLoss(localViewOf(stale, latest))).toContain('b:6379 has more of the data');
 });
 
 test('it is refused if a member with more of the data has returned since the last reports', () => {

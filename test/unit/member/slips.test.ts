@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { FENCE } from '../../../src/instance/administration/harmful-values.js';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
+import { refusalOfLoss } from '../../../src/member/decisions/accept-loss.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
@@ -192,7 +192,7 @@ test('the reports of the others speak against accept-loss at a member that is cu
   world.virtualWorld.network.partition(['c'], ['a', 'b']);
   world.advance(6000);
   const [a, b, c] = THREE.members.map((host) => world.machine(host).member!.report);
-  expect([[], [b], [a, b]].map((others) => objectionToLoss(localViewOf(c, ...others)))).toEqual([
+  expect([[], [b], [a, b]].map((others) => refusalOfLoss(localViewOf(c, ...others)))).toEqual([
     null,
     'b:6379 still reaches the master a:6379',
     'the group is available, and a:6379 is its master',
@@ -213,7 +213,7 @@ test('a replaced member that cannot resolve a name takes part in a failover with
 test('accept-loss is refused if another member has more of the data', () => {
   const stranded = (host: string, view: object) => reportOf(`${host}:6379`, { isInSync: false, ...view });
   const other = stranded('c', { offset: 200 });
-  expect([100, 300].map((offset) => objectionToLoss(localViewOf(stranded('b', { offset }), other)))).toEqual([
+  expect([100, 300].map((offset) => refusalOfLoss(localViewOf(stranded('b', { offset }), other)))).toEqual([
     'c:6379 has more of the data; name that member',
     null,
   ]);

@@ -10,7 +10,7 @@ import { formatSlots } from '../../../member/model/slot-ranges.js';
 import { ROUND_MS } from '../../../member/times.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import { untilReport } from '../serve/orders.js';
+import { untilReport } from '../serve/admin-commands.js';
 import { describeExtent, planLoss, prefixOf, refusalOf, type LossPlan } from './loss-plan.js';
 import { reopenLostSlots } from './lost-slots.js';
 

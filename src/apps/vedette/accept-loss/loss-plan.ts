@@ -1,13 +1,13 @@
 /** What `vedette group accept-loss` would do at a member, and what that loses. Pure. */
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { objectionToLoss } from '../../../member/decisions/accept-loss.js';
+import { refusalOfLoss } from '../../../member/decisions/accept-loss.js';
 import { abandonedMachines, forcedLayout } from '../../../member/decisions/forced-layout.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
 import { LocalView } from '../../../member/decisions/local-view.js';
 import {
   describeLostSlots,
   describeShard,
-  fateOf,
+  dataStateOf,
   planRecovery,
   unclaimedSlots,
   undecidedShards,
@@ -68,7 +68,9 @@ function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'aba
     (shard) => !promotions.some((each) => each.shard === shard),
   );
   const isTotal = unclaimed !== null && unclaimed.size > 0 && undecided.length === 0;
-  const emptied = isTotal ? groupView.shards.filter((shard) => fateOf(groupView, shard) === 'empty') : [];
+  const emptied = isTotal
+    ? groupView.shards.filter((shard) => dataStateOf(groupView, shard) === 'empty')
+    : [];
   for (const shard of emptied) refusals.delete(shard);
   return {
     promotions,
@@ -115,7 +117,7 @@ export function describeExtent(
 function objectionAt(local: LocalView): string | null {
   const { groupView, own, shard } = local;
   if (own.trouble !== undefined) return sentenceOf(own.trouble);
-  const objection = objectionToLoss(local);
+  const objection = refusalOfLoss(local);
   if (objection !== null || own.hasData || !groupView.list.isCluster) return objection;
   if (shard.members.length === 0) return 'it is a spare';
   const silent = shard.members.filter((name) => shard.viewOf(name) === null);

@@ -1,7 +1,7 @@
 /** Gives the slots that no shard has to the shards that have lost them, or else to the master with the fewest. */
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
-import { describeShard, fateOf, unclaimedSlots } from '../../../member/decisions/recovery.js';
+import { describeShard, dataStateOf, unclaimedSlots } from '../../../member/decisions/recovery.js';
 import type { ShardView } from '../../../member/decisions/shard-view.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { serverName, type MemberName } from '../../../member/model/member-list.js';
@@ -34,7 +34,8 @@ export async function reopenLostSlots(
     const [shard, ...others] = recipientsIn(groupView);
     const share = formatSlots(SlotSet.of(slots.slice(0, Math.ceil(slots.length / (others.length + 1)))));
     const name =
-      (fateOf(groupView, shard) === 'led' ? shard.leader?.name : headAmongEmpty(shard)) ?? shard.members[0];
+      (dataStateOf(groupView, shard) === 'led' ? shard.leader?.name : masterAmongEmpty(shard)) ??
+      shard.members[0];
     await access.request(name, 'adopt-slots', serverName(name, shard.named?.number), share).catch(postpone);
     throw new NotYet(`${describeShard(shard)} is taking slots ${share}`);
   });
@@ -43,7 +44,7 @@ export async function reopenLostSlots(
 /** @throws NotYet */
 function recipientsIn(groupView: GroupView): ShardView[] {
   const { shards } = groupView;
-  const starting = shards.find((shard) => fateOf(groupView, shard) === 'unknown');
+  const starting = shards.find((shard) => dataStateOf(groupView, shard) === 'unknown');
   if (starting !== undefined) throw new NotYet(`the servers of ${describeShard(starting)} are starting`);
   const slotless = shards.filter(({ slotCount }) => slotCount === 0);
   const staying = slotless.filter(({ named }) => named?.isDraining !== true);
@@ -51,7 +52,7 @@ function recipientsIn(groupView: GroupView): ShardView[] {
   return slotless.length > 0 ? slotless : shards.toSorted((a, b) => a.slotCount - b.slotCount).slice(0, 1);
 }
 
-function headAmongEmpty(shard: ShardView): MemberName | undefined {
+function masterAmongEmpty(shard: ShardView): MemberName | undefined {
   return shard.members.find((name) => shard.viewOf(name)?.master === null);
 }
 

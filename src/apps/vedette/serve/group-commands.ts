@@ -58,7 +58,7 @@ export function addGroupCommands(
     'take-over',
     'cut over from --replicate-from: fence the source, and form the group from its data',
     async (connect, flags) => {
-      const { takeOver } = await import('./orders.js');
+      const { takeOver } = await import('./admin-commands.js');
       const { access, member } = await connect();
       await takeOver(access, screen, member, {
         areWritersStopped: flags.writersStopped === true,
@@ -70,7 +70,7 @@ export function addGroupCommands(
     .option('--dry-run', 'only report which users and settings would be copied, and which would not');
 
   add('changes', 'list or revert runtime changes to users and settings', async (connect, flags) => {
-    const { changes } = await import('./access-orders.js');
+    const { changes } = await import('./access-commands.js');
     const { access, member } = await connect();
     await changes(access, screen, member, flags);
   })
@@ -84,7 +84,7 @@ export function addGroupCommands(
     'rotate-secret',
     'rotate the secret that members use to authenticate to each other',
     async (connect) => {
-      const { rotateSecret } = await import('./access-orders.js');
+      const { rotateSecret } = await import('./access-commands.js');
       const { access, member } = await connect();
       await rotateSecret(access, screen, member);
     },
@@ -147,7 +147,7 @@ export function addGroupCommands(
     'separate',
     'turn members started from copied data directories into a separate group',
     async (connect) => {
-      const { separate } = await import('./orders.js');
+      const { separate } = await import('./admin-commands.js');
       const { access, member } = await connect();
       await separate(access, screen, member);
     },

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { MemberName } from '../../../../src/member/model/member-list.js';
 import type { Screen } from '../../../../src/apps/vedette/screen.js';
-import { changes } from '../../../../src/apps/vedette/serve/access-orders.js';
+import { changes } from '../../../../src/apps/vedette/serve/access-commands.js';
 import type { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
 
 it.each([

@@ -16,7 +16,7 @@ import type { ShardView } from './shard-view.js';
  * and any other one joins an owner only if this member's view and that owner's report agree.
  * @param nodes this member's view of the cluster
  */
-export function headOf(
+export function masterToFollow(
   { groupView, own, shard }: LocalView,
   nodes: readonly NodeView[],
 ): ServerReport | null {

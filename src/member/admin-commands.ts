@@ -1,4 +1,4 @@
-/** Carries out the orders that come to a member's port for peers, from `vedette group` or from another member. */
+/** Executes the admin commands that arrive at a member's peer port, from `vedette group` or from another member. */
 import type { Logger } from '../base/log/logger.js';
 import { count, parseJson } from '../base/platform/json-shapes.js';
 import type { Administrator } from './access/administrator.js';
@@ -8,7 +8,7 @@ import type { SecretController } from './access/secret-controller.js';
 import type { ServerLink } from './access/server-link.js';
 import type { Admitter } from './admission/admitter.js';
 import { decideFormation } from './decisions/formation.js';
-import { objectionToLoss } from './decisions/accept-loss.js';
+import { refusalOfLoss } from './decisions/accept-loss.js';
 import { decideForcing } from './decisions/forced-layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { LocalView } from './decisions/local-view.js';
@@ -21,12 +21,12 @@ import { sentenceOf, type Report } from './model/report.js';
 import { parseSlots } from './model/slot-ranges.js';
 import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
-import type { Order, OrderDone, OrderRequest } from './peers/protocol.js';
+import type { Order, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
 import type { Supervisor } from './supervision/supervisor.js';
 
-/** A member at the moment of an order. */
-export interface OrderContext {
+/** A member's state when an admin command arrives. */
+export interface AdminContext {
   readonly report: Report;
   readonly isRunning: boolean;
   readonly servers: Servers;
@@ -41,10 +41,10 @@ export interface OrderContext {
 }
 
 /** These give data up, so they are judged by reports from after the request. */
-export const LOSSY_ORDERS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
-const LAYOUT_ORDERS: readonly Order[] = ['change-layout', 'finish-layout', 'force-layout', 'empty-shard'];
+export const LOSSY_COMMANDS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
+const LAYOUT_COMMANDS: readonly Order[] = ['change-layout', 'finish-layout', 'force-layout', 'empty-shard'];
 
-export function carryOut(context: OrderContext, request: OrderRequest, done: OrderDone): void {
+export function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
   const { order, subject } = request;
   const { report, servers, folder, peers, administrator } = context;
   if (order === 'prove-lead') return proveLead(supervisorOf(servers, subject)?.access.link ?? null, done);
@@ -53,7 +53,7 @@ export function carryOut(context: OrderContext, request: OrderRequest, done: Ord
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`Received the admin command ${order}.`);
-  if (LAYOUT_ORDERS.includes(order)) return changeLayout(context, order, subject, done);
+  if (LAYOUT_COMMANDS.includes(order)) return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has stopped; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
@@ -79,15 +79,15 @@ export function carryOut(context: OrderContext, request: OrderRequest, done: Ord
     case 'inspect-source':
     case 'take-over':
     case 'take-over-unfenced':
-      return carryOutAtSource(context, order, done);
+      return executeAtSource(context, order, done);
   }
 }
 
 function changeLayout(
-  { servers, isRunning }: OrderContext,
+  { servers, isRunning }: AdminContext,
   order: Order,
   subject: string,
-  done: OrderDone,
+  done: AdminCallback,
 ): void {
   const { layouts } = servers;
   if (layouts === null) return done('this group was set up without --shards');
@@ -117,10 +117,10 @@ function supervisorOf({ supervisors }: Servers, subject: string): Supervisor | u
 }
 
 function acceptLoss(
-  { servers }: OrderContext,
+  { servers }: AdminContext,
   groupView: GroupView,
-  { order, subject, lostSlots }: OrderRequest,
-  done: OrderDone,
+  { order, subject, lostSlots }: AdminRequest,
+  done: AdminCallback,
 ): void {
   const supervisor = supervisorOf(servers, subject);
   const local = supervisor && LocalView.of(groupView, supervisor.shard);
@@ -131,20 +131,20 @@ function acceptLoss(
     if (controller.recovery === null) return done('this group has no slots');
     return controller.recovery.adopt(local, parseSlots(lostSlots), done);
   }
-  const objection = trouble === undefined ? objectionToLoss(local) : sentenceOf(trouble);
+  const objection = trouble === undefined ? refusalOfLoss(local) : sentenceOf(trouble);
   if (objection === null) controller.acceptLoss(local, lostSlots, done);
   else done(objection);
 }
 
-function proveLead(link: ServerLink | null, done: OrderDone): void {
+function proveLead(link: ServerLink | null, done: AdminCallback): void {
   if (link === null) return done('this member has no server');
   link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
 }
 
-function carryOutAtSource(
-  { report, moveIn, folder, peers }: OrderContext,
+function executeAtSource(
+  { report, moveIn, folder, peers }: AdminContext,
   order: Order,
-  done: OrderDone,
+  done: AdminCallback,
 ): void {
   if (moveIn === null || folder.state.hasMovedIn)
     return done('this member is not replicating from a source (--replicate-from)');

@@ -1,4 +1,4 @@
-/** Gives an order to a member, and waits until the group serves. */
+/** Sends an admin command to a member, and waits until the group serves. */
 import { delay } from '../../../base/platform/delay.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';

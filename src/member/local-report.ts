@@ -38,7 +38,7 @@ export interface MemberParts {
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
 
-export function ownReport(parts: MemberParts, status: MemberStatus): Report {
+export function localReport(parts: MemberParts, status: MemberStatus): Report {
   const { settings, folder } = parts;
   const { state } = folder;
   const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');

@@ -1,7 +1,7 @@
 /** A member of a cluster leaves its node as it is while the reports do not show who leads its shard. */
 import { expect, test } from 'vitest';
 import type { NodeView } from '../../../src/client/cluster-nodes.js';
-import { headOf } from '../../../src/member/decisions/shard.js';
+import { masterToFollow } from '../../../src/member/decisions/shard-roles.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
 
 const shard = { members: ['a', 'b', 'c'] };
@@ -25,7 +25,7 @@ function headAtA(holders: string, views: Record<string, object>, areAllSlotsServ
   if (areAllSlotsServed)
     reports.push(reportOf('d', { isLeading: true, node: { id: 'd', slots: 16_384 } }, cluster));
   const nodes = shard.members.map((id) => ({ id, masterId: null, slots: [], ...views[id] }));
-  return headOf(localViewOf(...reports), nodes as unknown as NodeView[])?.name ?? null;
+  return masterToFollow(localViewOf(...reports), nodes as unknown as NodeView[])?.name ?? null;
 }
 
 test('empty members begin a shard only while other masters have all slots', () => {

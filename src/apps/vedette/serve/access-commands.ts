@@ -7,7 +7,7 @@ import { majorityOf, type MemberName } from '../../../member/model/member-list.j
 import type { Report } from '../../../member/model/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
-import { untilReport } from './orders.js';
+import { untilReport } from './admin-commands.js';
 
 /** @throws ServeError */
 export async function changes(
