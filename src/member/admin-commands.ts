@@ -42,7 +42,6 @@ export interface AdminContext {
 
 /** These give data up, so they are judged by reports from after the request. */
 export const LOSSY_COMMANDS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
-const LAYOUT_COMMANDS: readonly Order[] = ['change-layout', 'finish-layout', 'force-layout', 'empty-shard'];
 
 export function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
   const { order, subject } = request;
@@ -53,7 +52,13 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
     return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`Received the admin command ${order}.`);
-  if (LAYOUT_COMMANDS.includes(order)) return changeLayout(context, order, subject, done);
+  if (
+    order === 'change-layout' ||
+    order === 'finish-layout' ||
+    order === 'force-layout' ||
+    order === 'empty-shard'
+  )
+    return changeLayout(context, order, subject, done);
   if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has stopped; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);

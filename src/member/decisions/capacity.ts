@@ -73,7 +73,7 @@ export function decideFloor({ groupView, own, shard }: LocalView, floorBytes: nu
   const limits = hostsOf(named ?? { members })
     .filter((name) => !groupView.list.witnesses.includes(name))
     .map((name) => presentLimitOn(groupView, shard, name));
-  const highestBytes = Math.max(...limits.filter((each) => each !== undefined));
+  const highestBytes = limits.reduce<number>((highest, each) => Math.max(highest, each ?? 0), 0);
   if (limitBytes >= EQUAL_LIMIT_SHARE * highestBytes) return limits.includes(undefined) ? floorBytes : 0;
   return master === own ? floorBytes : Math.min(neededBytes, highestBytes);
 }
