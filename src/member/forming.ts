@@ -141,7 +141,7 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
     );
   if (group === null && folder.shardDirectories.length > 0)
     refuse(
-      `has the data of shards, but not their member's state. Restore ${folder.statePath}. Or, if \`vedette status\` shows a master for each of those shards, move the directory away, and the member copies the data from the others.`,
+      `has the data of shards, but not their member's state. Restore ${folder.statePath}. Or move the directory away, and keep it until the group is healthy, because it may have the last copy of some writes.`,
     );
   if (group !== null && (group.layout !== null) !== list.isCluster)
     refuse(

@@ -115,7 +115,7 @@ export class DocumentedRecovery {
     };
     const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
     const refusesDirectory = (host: string): boolean =>
-      group.world.machine(host).failure?.message.includes('empty the directory') === true;
+      group.world.machine(host).failure?.message.includes('move the directory away') === true;
     const corrupt =
       advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/) ??
       roster.members.find(refusesDirectory);
