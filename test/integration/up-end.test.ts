@@ -130,3 +130,22 @@ describe.skipIf(process.platform !== 'linux')('no process and no file is left', 
     await nothingIsLeft();
   });
 });
+
+test('SIGTERM also ends the children of the command of --exec', async () => {
+  const command = `${process.execPath} -e 'console.log("begun"); setInterval(() => {}, 1000)'; true`;
+  const up = start(
+    process.execPath,
+    'bin/vedette',
+    'up',
+    'sentinel',
+    '--port',
+    '0',
+    ...SMALL,
+    '--exec',
+    command,
+  );
+  await says(up, /begun/);
+  up.kill('SIGTERM');
+  await nothingIsLeft();
+  expect(left()).toEqual([]);
+});

@@ -12,6 +12,15 @@
 import type { ChildProcess, Platform } from '../../base/platform/platform.js';
 
 const SHELL = '/bin/sh';
+/** Sends `$signal` to the processes in `$running`, and to their descendants. */
+const SIGNAL_TREES = `
+if [ -n "$running" ]; then parents=$(ps -A -o pid= -o ppid= 2>/dev/null); fi
+childrenOf() { echo "$parents" | while read -r pid parent; do if [ "$parent" = "$1" ]; then echo "$pid"; fi; done; }
+end() {
+  kill -s "$signal" "$1"
+  for child in $(childrenOf "$1"); do end "$child"; done
+}
+for each in $running; do end "$each"; done`;
 /** The argument is the directory to remove, or empty. */
 const SCRIPT = `
 running=''
@@ -24,13 +33,8 @@ while read -r change pid; do
       running=$left ;;
   esac
 done
-if [ -n "$running" ]; then parents=$(ps -A -o pid= -o ppid= 2>/dev/null); fi
-childrenOf() { echo "$parents" | while read -r pid parent; do if [ "$parent" = "$1" ]; then echo "$pid"; fi; done; }
-end() {
-  kill -KILL "$1"
-  for child in $(childrenOf "$1"); do end "$child"; done
-}
-for each in $running; do end "$each"; done
+signal=KILL
+${SIGNAL_TREES}
 attempts=0
 while [ -n "$1" ] && [ $attempts -lt 30 ] && ! rm -rf "$1"; do
   attempts=$((attempts + 1))
@@ -60,6 +64,12 @@ export class ProcessGuard {
 
   ended(pid: number): void {
     this.shell?.write(`ended ${pid}\n`);
+  }
+
+  /** Sends a signal to a running process and its descendants, because a shell passes none on. */
+  signalTree(pid: number, signal: string): void {
+    const args = ['-c', `running=$1 signal=$2${SIGNAL_TREES}`, 'sh', String(pid), signal.replace(/^SIG/, '')];
+    this.processes.spawn(SHELL, args, {}, () => undefined);
   }
 
   /** Ends the guard, after all processes have ended. */

@@ -56,7 +56,11 @@ export function addDiscoverCommand(
       new Option('--slot <number>', 'only the master of that slot').argParser(slotNumber).conflicts('key'),
     )
     .option('--key <key>', 'only the master of that key')
-    .option('--name <name>', "the master's name", 'mymaster')
+    .option(
+      '--name <name>',
+      "the master's name",
+      platform.processes.environment.VEDETTE_MASTER_NAME || 'mymaster',
+    )
     .option('--timeout <time>', 'reply timeout for each sentinel or node', millisecondsFrom(1), 500)
     .option('--watch', 'keep running, and print each change')
     .option('--json', 'print JSON, one object per line');

@@ -30,7 +30,7 @@ export function runCommand(
     );
     // Ctrl-C reaches the command directly, because it shares the terminal.
     const stop = onAskedToEnd(platform, (signal) => {
-      if (signal !== 'SIGINT') child?.kill(signal);
+      if (signal !== 'SIGINT' && child !== null) guard.signalTree(child.pid, signal);
     });
   });
 }

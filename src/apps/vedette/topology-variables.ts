@@ -7,6 +7,18 @@ import type { Topology } from '../topologies/topology.js';
 
 export type Variables = Record<string, string>;
 
+const SERVER_PORT = '6379';
+const ADDRESS_VARIABLES = [
+  'VEDETTE_MASTER',
+  'VEDETTE_MASTER_HOST',
+  'VEDETTE_HOST',
+  'VEDETTE_SERVERS',
+  'VEDETTE_SENTINELS',
+  'VEDETTE_NODES',
+  'VEDETTE_MEMBERS',
+  'VEDETTE_PROXY',
+];
+
 export function sentinelVariables(topology: SentinelTopology): Variables {
   const { announced } = topology.firstMaster;
   return {
@@ -49,6 +61,33 @@ export function commonVariables({ directory, password, tls }: Topology): Variabl
 export function withoutInherited(environment: Readonly<Record<string, string | undefined>>): Variables {
   const names = Object.keys(environment).filter((name) => name.startsWith('VEDETTE_'));
   return Object.fromEntries(names.map((name) => [name, '']));
+}
+
+/**
+ * The values for `REDIS_URL`, and for the inherited variables with addresses that this topology does not set. They may name a real
+ * deployment, which a test would then empty. A URL that names the topology stays, with its scheme and its database.
+ */
+export function redirectedVariables(
+  environment: Readonly<Record<string, string | undefined>>,
+  own: Variables,
+): Variables {
+  const stale = ADDRESS_VARIABLES.filter(
+    (name) => !Object.hasOwn(own, name) && environment[name] !== undefined,
+  );
+  const addresses = ADDRESS_VARIABLES.flatMap((name) => own[name]?.split(',') ?? []);
+  const inherited = environment.REDIS_URL ?? '';
+  const [, host = '', port = SERVER_PORT] = /^[^/]*\/\/(?:.*@)?([^:/,?]*)(?::(\d+))?/.exec(inherited) ?? [];
+  const isOwn = addresses.includes(`${host === 'localhost' ? '127.0.0.1' : host}:${port}`);
+  const address = own.VEDETTE_PROXY ?? own.VEDETTE_MASTER ?? `${own.VEDETTE_HOST}:${own.VEDETTE_PORT}`;
+  return {
+    ...Object.fromEntries(stale.map((name) => [name, ''])),
+    REDIS_URL: isOwn ? inherited : urlOf(address, own.VEDETTE_PASSWORD, Object.hasOwn(own, 'VEDETTE_TLS_CA')),
+  };
+}
+
+export function urlOf(address: string, password: string | undefined, hasTls = false): string {
+  const login = password === undefined ? '' : `:${encodeURIComponent(password)}@`;
+  return `${hasTls ? 'rediss' : 'redis'}://${login}${address}`;
 }
 
 /** The addresses of members, as text. */

@@ -33,10 +33,18 @@ export function keyOfMaster(target: string): string | null {
 
 async function membersNamed(control: TopologyControl, target: string): Promise<readonly Member[]> {
   const { topology, roles } = control;
-  const named = topology.members.find(
-    (member) => member.name === target || formatAddress(topology.clientAddressOf(member)) === target,
-  );
-  if (named !== undefined) return [named];
+  const named = target
+    .split(',')
+    .map((part) =>
+      topology.members.find(
+        (member) =>
+          member.name === part ||
+          [topology.clientAddressOf(member), member.announced]
+            .map((each) => formatAddress(each))
+            .includes(part),
+      ),
+    );
+  if (named.every((member) => member !== undefined)) return named;
   const [role, key] = roleAndKey(target);
   switch (role) {
     case 'master':

@@ -25,6 +25,8 @@ export interface ControlParts {
   readonly links: LinkFaults | string;
   /** Resolves when the observer of the timeline has reported all steps so far. */
   readonly catchUp?: () => Promise<void>;
+  /** The default limit of the waits that include a failover. */
+  readonly failoverLimitMs?: number;
 }
 
 interface ControlEvents {
@@ -164,7 +166,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
   }
 
   /** Resolves with the master that has replaced the last reported one, also before the call. @throws LabError NOT_READY */
-  async waitForFailover(limitMs?: number): Promise<Member> {
+  async waitForFailover(limitMs = this.parts.failoverLimitMs): Promise<Member> {
     let successor: Member | null = null;
     await this.wait(limitMs, async () => {
       const found = await this.roles.successor();
@@ -177,7 +179,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
   }
 
   /** @throws LabError NOT_READY after `limitMs`, with the missing condition */
-  async settled(limitMs?: number): Promise<void> {
+  async settled(limitMs = this.parts.failoverLimitMs): Promise<void> {
     await this.wait(limitMs, () => this.roles.unsettled());
     await this.roles.noteMasters();
   }

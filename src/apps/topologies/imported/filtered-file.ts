@@ -42,7 +42,11 @@ export function filterLines(lines: readonly SourceLine[], masterName: string | n
     } else if (name === 'user' && values.length > 0) {
       // A server refuses a second line for a user.
       kept = kept.filter((words) => words[0] !== name || words[1] !== values[0]);
-      if (values[0] !== CONTROL_USER) kept.push(line.words);
+      // Valkey writes this default into each user, and Redis refuses it.
+      const words = line.words.filter(
+        (word, index) => index < 2 || word !== 'alldbs' || line.words.some(limitsDatabases),
+      );
+      if (values[0] !== CONTROL_USER) kept.push(words);
     } else if (name === 'rename-command' && values.length === 2) {
       if (isNeededCommand(values[0])) leftOut.add(`${name} ${asWord(values[0])}`);
       else kept.push(line.words);
@@ -60,6 +64,10 @@ export function filterLines(lines: readonly SourceLine[], masterName: string | n
     }
   }
   return { kept, replaced: [...replaced], leftOut: [...leftOut] };
+}
+
+function limitsDatabases(word: string): boolean {
+  return /^\(?(resetdbs|db=)/i.test(word);
 }
 
 function isKeptSentinelLine(line: SourceLine, setting: string, masterName: string): boolean {

@@ -105,6 +105,11 @@ export function importConfiguration(
       ...notesOn(config, serverFile, server),
       ...notesOn(sentinelConfig, sentinelFile, sentinel),
       ...(monitor?.notes ?? []),
+      ...(sentinelConfig !== undefined && renamesConfig(server.kept) && !renamesConfig(sentinel.kept)
+        ? [
+            `${config} renames CONFIG, and ${sentinelConfig} does not. Redis's sentinels cannot fail over then, although Vedette's can.`,
+          ]
+        : []),
       ...(config !== undefined && logins.lacksMasterauth
         ? [`${config} has no masterauth, so a replica with this file could not log in. Here it does.`]
         : []),
@@ -141,6 +146,12 @@ function monitorIn({ lines }: SourceFile, path: string, wanted: string | undefin
       ? []
       : [`${path}: the master is ${name}. --master-name chooses another one: ${others.join(', ')}.`];
   return { name, quorum: Number(quorum), notes };
+}
+
+function renamesConfig(lines: readonly Words[]): boolean {
+  return lines.some(
+    (words) => words.includes('rename-command') && toLowerAscii(words.at(-2) ?? '') === 'config',
+  );
 }
 
 function nodeTimeoutIn({ lines }: SourceFile, { kept }: FilteredFile): number | null {

@@ -2,7 +2,16 @@
 import { maxOf, minOf } from '../../../base/platform/arrays.js';
 import { counted } from '../wrap.js';
 import { expectsNewMaster } from './budget.js';
-import { capitalised, contestantOf, failuresIn, kindOf, nameOfColumn, totalOf, triedOf } from './figures.js';
+import {
+  capitalised,
+  contestantOf,
+  failuresIn,
+  kindOf,
+  nameOfColumn,
+  totalOf,
+  triedOf,
+  unrecoveredIn,
+} from './figures.js';
 import type { ColumnResults, CompareResults } from './results.js';
 import { median } from './statistics.js';
 
@@ -20,6 +29,8 @@ interface Contender {
   /** Per trial, because a comparison that has ended early has more trials of some columns. */
   readonly failed: number;
   readonly lost: number;
+  /** The share of the trials in which writes never resumed. A median hides them. */
+  readonly unrecovered: number;
 }
 
 /** The figures of all columns, after the winner or the reason why there is none. */
@@ -33,9 +44,12 @@ export function verdictOf(results: CompareResults): string {
   if (contenders.some(({ column }) => column.trials.length < MIN_TRIALS))
     return `Too few trials to name a winner. ${figures}`;
   // A column that is no worse than all others in every figure is the first one.
-  const rival = others.find((other) => other.medianMs < first.medianMs || other.failed < first.failed);
+  const rival = others.find((other) => weaknessOf(first, other) !== null);
   if (rival !== undefined) return `No winner: ${tradeOff(first, rival)}. ${figures}`;
-  const equal = others.find((other) => other.lost === first.lost && other.fromMs <= first.toMs);
+  const equal = others.find(
+    (other) =>
+      other.lost === first.lost && other.unrecovered === first.unrecovered && other.fromMs <= first.toMs,
+  );
   if (equal !== undefined)
     return `No clear winner: the difference between ${first.name} and ${equal.name} is within the spread of their trials. ${figures}`;
   const needless = needlessFailoverTrials(first.column, results);
@@ -50,7 +64,10 @@ export function verdictOf(results: CompareResults): string {
 export function figuresOf(results: CompareResults): string {
   const contenders = contendersOf(results);
   const parts = contenders.map(({ name, medianMs, column }) => {
-    const pause = medianMs === Infinity ? 'writes never resumed' : `a pause of ${formatSeconds(medianMs)}`;
+    const unrecovered = unrecoveredIn(column);
+    const outages = unrecovered === 0 ? '' : `, no recovery in ${counted(unrecovered, 'trial')}`;
+    const pause =
+      medianMs === Infinity ? 'writes never resumed' : `a pause of ${formatSeconds(medianMs)}${outages}`;
     const lost = totalOf(column, ({ writes }) => writes.lost);
     return `${name}: ${pause}, ${counted(failuresIn(column), 'failed operation')}, ${counted(lost, 'lost write')}`;
   });
@@ -78,15 +95,31 @@ function contendersOf(results: CompareResults): Contender[] {
         toMs: times[Math.ceil((last * 3) / 4)]!,
         failed: failuresIn(column) / times.length,
         lost: totalOf(column, ({ writes }) => writes.lost) / times.length,
+        unrecovered: unrecoveredIn(column) / times.length,
       };
     })
-    .sort((a, b) => order(a.lost, b.lost) || order(a.medianMs, b.medianMs) || order(a.failed, b.failed));
+    .sort(
+      (a, b) =>
+        order(a.lost, b.lost) ||
+        order(a.unrecovered, b.unrecovered) ||
+        order(a.medianMs, b.medianMs) ||
+        order(a.failed, b.failed),
+    );
 }
 
 function tradeOff(first: Contender, rival: Contender): string {
-  const strength = first.lost < rival.lost ? 'lost fewer writes' : 'had a shorter pause';
-  const weakness = rival.medianMs < first.medianMs ? 'a longer pause' : 'more failed operations';
-  return `${first.name} ${strength} than ${rival.name}, but had ${weakness}`;
+  return `${first.name} ${strengthOf(first, rival)} than ${rival.name}, but had ${weaknessOf(first, rival)}`;
+}
+
+function strengthOf(first: Contender, rival: Contender): string {
+  if (first.lost < rival.lost) return 'lost fewer writes';
+  return first.unrecovered < rival.unrecovered ? 'recovered more often' : 'had a shorter pause';
+}
+
+function weaknessOf(first: Contender, other: Contender): string | null {
+  if (other.unrecovered < first.unrecovered) return 'more trials without a recovery';
+  if (other.medianMs < first.medianMs) return 'a longer pause';
+  return other.failed < first.failed ? 'more failed operations' : null;
 }
 
 /** Empty unless the winner's pause is clearly the shortest one. */

@@ -53,7 +53,7 @@ export function addControlCommands(program: Command, platform: Platform, termina
         print(new Screen(terminal, platform, flags.json ?? false), result);
       });
   const waiting = (command: Command): Command =>
-    command.option('--timeout <time>', 'fail after this time (default: 30s)', millisecondsFrom(0));
+    command.option('--timeout <time>', 'fail after this time (default: 30s or more)', millisecondsFrom(0));
   const targets = (args: string[]): object => (args.length === 0 ? {} : { target: args });
   const limit = (_args: string[], { timeout }: ControlFlags): object => ({ timeoutMs: timeout });
 

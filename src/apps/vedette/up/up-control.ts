@@ -1,4 +1,5 @@
 /** Gives a topology of `vedette up` its control, connects that to the observer, and serves it over HTTP. */
+import { maxOf } from '../../../base/platform/arrays.js';
 import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LinkFaults } from '../../topologies/control/link-faults.js';
@@ -6,6 +7,7 @@ import { Timeline, type Fault } from '../../topologies/control/timeline.js';
 import { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Member } from '../../topologies/member.js';
+import { defaultLimitMs } from '../../topologies/wait.js';
 import { openControlSite, type ControlSite } from '../control/control-site.js';
 import type { Demonstration } from './demonstration.js';
 
@@ -38,6 +40,7 @@ export async function openControl(
     timeline,
     links,
     catchUp: () => observer.catchUp(),
+    failoverLimitMs: defaultLimitMs(platform) + 2 * failureTimeoutMs(topology.members),
   });
   await roles.noteMasters();
   const site = await openControlSite(platform, options, {
@@ -67,6 +70,17 @@ export async function openControl(
     site.close();
   };
   return { ...site, control, close };
+}
+
+/** The user's files may have a timeout that is as long as the usual limit of a wait. */
+function failureTimeoutMs(members: readonly Member[]): number {
+  const timeoutMsOf = (member: Member): number =>
+    Number(
+      (member.configured('sentinel down-after-milliseconds') ?? member.configured('cluster-node-timeout'))
+        ?.split(' ')
+        .at(-1) ?? 0,
+    );
+  return maxOf(members.map(timeoutMsOf));
 }
 
 function linksOf(network: FaultNetwork | undefined): LinkFaults | string {

@@ -9,6 +9,7 @@ import { meaningOf } from './durable-notes.js';
 import { runCommand } from '../run-command.js';
 import type { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
+import { redirectedVariables } from '../topology-variables.js';
 import { EventPrinter } from './event-printer.js';
 import { RunningCounter } from './running-counter.js';
 import { tlsField } from './tls-notes.js';
@@ -16,6 +17,7 @@ import { TopologyKeys } from './topology-keys.js';
 import type { ControlOptions, OpenControl } from './up-control.js';
 
 const EXPOSURE_WARNING = 'Warning: other machines can connect, and the servers have no requirepass.';
+const URL_NOTICE = 'REDIS_URL names another server, so the command gets the URL of this topology instead.';
 
 export interface UpOptions {
   /** Describes the topology. */
@@ -72,7 +74,10 @@ export async function up(
           return await show(platform, terminal, screen, options, { demonstration, site, tookMs }, askedToEnd);
         await demonstration.observer.start();
         if (mustEnd) return 1;
-        const environment = { ...demonstration.environment(), ...site.variables };
+        const [inherited, own] = [platform.processes.environment, demonstration.environment()];
+        const environment = { ...redirectedVariables(inherited, own), ...own, ...site.variables };
+        if ((inherited.REDIS_URL || environment.REDIS_URL) !== environment.REDIS_URL)
+          screen.error(URL_NOTICE);
         return await runCommand(platform, command, environment, topology.guard);
       } finally {
         site.close();

@@ -1,9 +1,9 @@
 /** Connects the user's program to the topology of a trial: the addresses that it gets, and the taps on its connections. */
-import { formatAddress, type HostAndPort } from '../../../../client/address.js';
+import { formatAddress } from '../../../../client/address.js';
 import type { Platform } from '../../../../base/platform/platform.js';
 import { RELAY_HOST, type FaultNetwork, type Tap } from '../../../topologies/fault-network.js';
 import type { ReservedPorts } from '../../../topologies/ports/reserved-ports.js';
-import { commonVariables, withoutInherited, type Variables } from '../../topology-variables.js';
+import { commonVariables, urlOf, withoutInherited, type Variables } from '../../topology-variables.js';
 import { topologyOf, type Column } from '../settings.js';
 import { serverName, type Subject } from '../subject.js';
 import { CommandFacts } from './command-facts.js';
@@ -43,7 +43,7 @@ export class ProgramSite {
         ? subject.variables()
         : { ...commonVariables(topology), VEDETTE_PROXY: formatAddress(address) }),
       VEDETTE_TOPOLOGY: topologyOf(column),
-      REDIS_URL: urlOf(address, topology.password),
+      REDIS_URL: urlOf(formatAddress(address), topology.password),
     });
     const endpoints = new Map<number, Endpoint>();
     if (proxy === null) {
@@ -81,8 +81,4 @@ export class ProgramSite {
       },
     };
   }
-}
-
-function urlOf(address: HostAndPort, password: string | undefined): string {
-  return `redis://${password === undefined ? '' : `:${encodeURIComponent(password)}@`}${formatAddress(address)}`;
 }

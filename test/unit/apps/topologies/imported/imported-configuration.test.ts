@@ -160,3 +160,12 @@ test.each([
 ])('%j is refused with its place', (files, message) => {
   expect(() => imported(files)).toThrow(message);
 });
+
+test("Valkey's default rule for databases is left out, and a renamed CONFIG is reported", () => {
+  const { server, said } = imported({
+    'redis.conf': 'user app on nopass ~* alldbs +@all\nrename-command CONFIG ""',
+    'sentinel.conf': MONITOR,
+  });
+  expect(server).toContain('user app on nopass ~* +@all');
+  expect(said).toContain("Redis's sentinels cannot fail over");
+});

@@ -74,7 +74,7 @@ describe('the headline', () => {
 
   test('treats a trial without recovery as the longest one', () => {
     expect(headline(resultsWith([null, null, 1000], LONG))).toMatch(
-      /^No clear winner: .* Cluster: a pause of 1\.76 s.* Sentinel: writes never resumed/,
+      /^Cluster won\. Cluster: a pause of 1\.76 s.* Sentinel: writes never resumed/,
     );
     expect(headline(resultsWith([null, null, null], LONG))).toMatch(/^Cluster won\. /);
     expect(headline(resultsWith([null], [null]))).toMatch(/^Writes never resumed\. /);
@@ -128,4 +128,10 @@ test('a card reports trials without recovery, and a skipped column has no card',
   expect(cardsOf(results)).toHaveLength(1);
   expect(cardsOf(results)[0]).toMatchObject({ figure: '–', caption: 'never recovered' });
   expect(cardsOf(results)[0]!.remarks).toContainEqual({ text: 'no recovery in 1 of 1 trials', isBad: true });
+});
+
+test('a column that did not recover in one trial does not win by its median', () => {
+  expect(headline(resultsWith([null, ...SHORT, 1100], [...LONG, 1700, 1800]))).toMatch(
+    /^No winner: Cluster recovered more often than Sentinel, but had a longer pause.* no recovery in 1 trial/,
+  );
 });
