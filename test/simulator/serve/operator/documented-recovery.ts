@@ -125,6 +125,7 @@ export class DocumentedRecovery {
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
     else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+    else if (output.includes('has a wrong clock') && this.synchronizeClocks()) return true;
     else if (status === DOWN) return false;
     else if (strays.length > 0) await this.stopMembers(strays);
     else if (group.layout?.isChanging === true || problemsIn(output).includes('vedette group rebalance'))
@@ -162,6 +163,20 @@ export class DocumentedRecovery {
       roster.members.join(),
     ]);
     if (status !== 0 && mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+  }
+
+  /** False if no clock was wrong. */
+  private synchronizeClocks(): boolean {
+    const { scene, group } = this.context;
+    const { machines, virtualWorld } = group.world;
+    const wrong = [...machines.keys()]
+      .flatMap((host) => [...virtualWorld.host(host).processes])
+      .filter(({ wallClockOffsetMs }) => wallClockOffsetMs !== 0);
+    if (wrong.length === 0) return false;
+    for (const process of wrong) process.wallClockOffsetMs = 0;
+    scene.emit('repaired', 'synchronized clocks', '');
+    this.progressMs = scene.nowMs;
+    return true;
   }
 
   private async restartWithMoreMemory(): Promise<void> {
