@@ -6,6 +6,7 @@
  */
 import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
+import { shardedLayoutOf } from '../model/layout.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import { serverIn, type Group, type Report, type Trouble } from '../model/report.js';
@@ -215,11 +216,13 @@ function loneList(facts: AdmissionFacts): Objection | null {
   };
 }
 
-/** A member serves only a group whose list has a name in common with its own. */
+/** A member serves only a group whose list has a name in common with its own, or whose layout has this member. */
 function foreignGroup(facts: AdmissionFacts): Objection | null {
-  const { own } = facts;
+  const { own, savedName } = facts;
+  const isInLayout = ({ group }: Report): boolean =>
+    savedName === own.name && shardedLayoutOf(group)?.machines.includes(own.name) === true;
   const strangers = fellowsIn(facts).filter(
-    ({ phase, list }) => phase === 'running' && !overlap(list, own.list),
+    (other) => other.phase === 'running' && !overlap(other.list, own.list) && !isInLayout(other),
   );
   const stranger =
     own.phase === 'running' || workingListed(facts).length > 0

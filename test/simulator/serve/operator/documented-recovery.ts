@@ -110,19 +110,27 @@ export class DocumentedRecovery {
     const { group, roster } = this.context;
     // The operator gives up data only if the same advice comes twice, because members may still be starting.
     const advised = (pattern: RegExp): string | undefined => {
-      const host = pattern.exec(output)?.[1];
-      return host === pattern.exec(former)?.[1] ? host : undefined;
+      const [now, before] = [output, former].map((text) =>
+        [...text.matchAll(new RegExp(pattern, 'g'))].map(([, subject]) => subject),
+      );
+      return now.find((subject) => before.includes(subject));
     };
     const survivor = advised(/\$ \S*vedette group accept-loss ([\w-]+)/);
     const refusesDirectory = (host: string): boolean =>
       group.world.machine(host).failure?.message.includes('move the directory away') === true;
     const corrupt =
-      advised(/(node-\d+)\S* has corrupt files.*? starting with an empty data directory/) ??
-      roster.members.find(refusesDirectory);
+      advised(
+        /(node-\d+)\S* has corrupt files: (?:(?!has corrupt).)*? starting with an empty data directory/,
+      ) ?? roster.members.find(refusesDirectory);
+    const removable = advised(
+      /(node-\d+\S* has corrupt files: \S+) (?:(?!has corrupt).)*? that file, or remove it/,
+    );
     const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
       (host) => !roster.members.includes(host) && !group.runsServerOn(host),
     );
     if (survivor !== undefined) await this.acceptLoss(survivor);
+    else if (removable !== undefined)
+      await this.removeFile(removable.split(':')[0], removable.split(' ').at(-1)!);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
     else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
     else if (output.includes('has a wrong clock') && this.synchronizeClocks()) return true;
@@ -188,6 +196,13 @@ export class DocumentedRecovery {
     const { scene, machines } = this.context;
     scene.emit('repaired', 'a stop of members with an old list', hosts.join());
     await Promise.all(hosts.map((host) => machines.stop(host)));
+    this.progressMs = scene.nowMs;
+  }
+
+  private async removeFile(host: string, path: string): Promise<void> {
+    const { scene, machines } = this.context;
+    scene.emit('repaired', `a removal of ${path}`, host);
+    await machines.removeFile(host, path);
     this.progressMs = scene.nowMs;
   }
 

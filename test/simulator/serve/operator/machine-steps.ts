@@ -83,6 +83,12 @@ export class MachineSteps {
     await this.untilReady([host]);
   }
 
+  async removeFile(host: string, path: string): Promise<void> {
+    const start = await this.stop(host);
+    this.world.virtualWorld.host(host).disk.unlink(path);
+    start();
+  }
+
   /** Returns a function that starts the empty machine. */
   loseDisk(host: string): Undo {
     return this.hold({ kind: 'replacement', target: host });
