@@ -47,10 +47,10 @@ function waitForPlainMaster(holders: readonly ServerReport[]): ServerWait | unde
 /** No server that answers has a record, so none can name the voters. */
 function waitForAnyVoter({ shard, dataMembers }: LocalView): ServerWait {
   const voters = dataMembers.map((name): AwaitedMember => {
-    return {
-      name,
-      state: shard.viewOf(name)?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
-    };
+    const view = shard.viewOf(name);
+    // An empty node leads a group of its own until it follows a master.
+    const isEmptyNode = (view?.node ?? null) !== null && shard.serverOf(name)?.hasData === false;
+    return { name, state: view?.wait?.reason === 'no-vote' || isEmptyNode ? 'replaced' : 'silent' };
   });
   return { reason: 'votes', voters, needsVoters: true };
 }
@@ -70,7 +70,7 @@ function lossIn(
   { groupView, shard }: LocalView,
   best: MemberName | null,
 ): Loss | null {
-  const dataStateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
+  const categoryOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
     const report = groupView.reportOf(name);
     const server = shard.serverOf(name);
     const isEmpty = server?.hasData === false && report?.list.witnesses.includes(name) === false;
@@ -89,7 +89,7 @@ function lossIn(
     'newcomers',
     'outdated',
     'silent',
-  ].map((fate) => namesOf(voters.filter((voter) => dataStateOf(voter) === fate)));
+  ].map((category) => namesOf(voters.filter((voter) => categoryOf(voter) === category)));
   if (!needsVoters || voters.length === 0 || running.length > 0) return null;
   return { empty, newcomers, outdated, silent, best, lacksMasters: reason === 'masters' };
 }
