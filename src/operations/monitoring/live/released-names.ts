@@ -1,9 +1,10 @@
 /** The names under which programs know some steps from the JSON outputs of 0.1.0. */
 import type { StepKind } from '../../../failover/steps.js';
 
-/** `up --json` tells a cut link by the signs of a frozen member. The detail tells them apart. */
+/** `up --json` tells a faulty link by the signs of a frozen member. The detail tells them apart. */
 const SIGNS = new Map([
   ['cut', 'paused'],
+  ['link', 'paused'],
   ['healed', 'resumed'],
 ]);
 

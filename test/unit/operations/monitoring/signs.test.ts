@@ -25,6 +25,7 @@ test('faults and their ends have only the names that 0.1.0 gave them in JSON', (
     exit: 'exit',
     paused: 'paused',
     cut: 'paused',
+    link: 'paused',
     resumed: 'resumed',
     restarted: 'restarted',
     healed: 'resumed',
