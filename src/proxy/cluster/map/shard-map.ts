@@ -126,8 +126,7 @@ export class ShardMap {
   isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
     const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
     if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
-    // Only a majority of the masters can mark a node as failed, and shards that elect by themselves serve without one.
-    const lacksMajority = this.available.length <= this.troubled.length;
+    const { lacksMajority } = this;
     const living = [masterId, ...members].filter(
       (id) =>
         this.nodes.get(id)?.view.flags.has('fail') === false &&
@@ -227,6 +226,11 @@ export class ShardMap {
     return this.context.platform.clock.monotonicMs();
   }
 
+  /** Only a majority of the masters can mark a node as failed, and shards that elect by themselves serve without one. */
+  private get lacksMajority(): boolean {
+    return this.available.length <= this.troubled.length;
+  }
+
   private get troubled(): Shard[] {
     return this.shards.filter(
       ({ slotCount, isAvailable, server }) => slotCount > 0 && (!isAvailable || server.lateForMs >= 0),
@@ -255,9 +259,19 @@ export class ShardMap {
       this.polledAtMs = this.nowMs;
       this.poll.keepOnly(addresses);
       this.poll.ask(addresses[this.turn++ % addresses.length]);
+      this.askForSuspicions();
     }
     if (isDue || !isResting) this.askSuccessors();
     this.schedule();
+  }
+
+  /** Subscribers wait until a master suspects the nodes of a lost shard, and its turn may come only after all the silent ones. */
+  private askForSuspicions(): void {
+    const isOverdue = (shard: Shard): boolean =>
+      !shard.isAvailable && this.nowMs - shard.lostAtMs >= HURRY_MS && this.isRecovering(shard);
+    if (!this.shards.some(isOverdue) || !this.lacksMajority) return;
+    const master = this.nodes.get(this.available.at(0)?.masterId ?? '');
+    if (master !== undefined) this.poll.ask(master.address);
   }
 
   private askSuccessors(): void {
