@@ -4,10 +4,10 @@ import type { ClusterTopology } from '../topologies/cluster/cluster-topology.js'
 import type { Member } from '../topologies/member.js';
 import type { SentinelTopology } from '../topologies/sentinel-topology.js';
 import type { Topology } from '../topologies/topology.js';
+import { SERVER_PORT } from './option-values.js';
 
 export type Variables = Record<string, string>;
 
-const SERVER_PORT = '6379';
 const ADDRESS_VARIABLES = [
   'VEDETTE_MASTER',
   'VEDETTE_MASTER_HOST',
