@@ -19,7 +19,7 @@ import {
   type MemberName,
   type PortKind,
 } from '../model/member-list.js';
-import { bufferLines } from '../model/memory-budget.js';
+import { bufferLines, NO_EVICTION } from '../model/memory-budget.js';
 import type { MemberSettings, Source } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
@@ -110,6 +110,7 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
     `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
     `durable-name ${serverName(settings.self, settings.shard?.number)}`,
     'replica-refuse-empty-master yes',
+    `memory-limit-floor ${NO_EVICTION}`,
     'shutdown-on-sigterm failover',
     'shutdown-on-sigint failover',
   ];

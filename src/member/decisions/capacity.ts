@@ -5,7 +5,7 @@
 import { formatBytes } from '../../operations/monitoring/format.js';
 import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { idleBytesOf, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
+import { idleBytesOf, NO_EVICTION, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import type { GroupView } from './group-view.js';
 import type { LocalView } from './local-view.js';
@@ -41,8 +41,10 @@ function presentLimitOn(groupView: GroupView, { named }: ShardView, name: Member
   return limitOn(groupView, name, named?.memoryDivisor ?? 1, shardedLayoutOf(groupView.group));
 }
 
+/** A full cache stays near its limit, and does not count. */
 export function exceedsOwnLimit({ groupView, own, shard }: LocalView): boolean {
-  return (shard.master?.usedBytes ?? 0) > (presentLimitOn(groupView, shard, own.name) ?? Infinity);
+  const limitBytes = presentLimitOn(groupView, shard, own.name) ?? Infinity;
+  return EQUAL_LIMIT_SHARE * (shard.master?.usedBytes ?? 0) > limitBytes;
 }
 
 /** Why a server with this limit would evict keys of the shard, or refuse its writes, although the present master does not; null if nothing shows that. */
@@ -62,20 +64,25 @@ export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberN
 
 /**
  * The server's next `memory-limit-floor`. A replica has all data of its master whatever its own limit is, so a failover to it would
- * lower the shard's limit. It keeps room for those data until they fit, or until no machine of the shard has a higher limit.
+ * lower the shard's limit. Therefore a server starts with `NO_EVICTION`, and keeps that while another machine may have a higher limit.
+ * As the master it keeps room for the data that it has inherited, until they fit or no machine of the shard has a higher limit.
  */
-export function decideFloor({ groupView, own, shard }: LocalView, floorBytes: number): number {
+export function decideFloor(local: LocalView, floorBytes: number): number {
+  const { groupView, own, shard } = local;
   const { master, named, members } = shard;
   const limitBytes = presentLimitOn(groupView, shard, own.name);
-  if (master?.usedBytes === undefined || limitBytes === undefined) return floorBytes;
-  const neededBytes = Math.ceil(FLOOR_MARGIN * master.usedBytes);
-  if (neededBytes <= limitBytes) return 0;
+  if (limitBytes === undefined) return floorBytes;
   const limits = hostsOf(named ?? { members })
     .filter((name) => !groupView.list.witnesses.includes(name))
     .map((name) => presentLimitOn(groupView, shard, name));
-  const highestBytes = limits.reduce<number>((highest, each) => Math.max(highest, each ?? 0), 0);
-  if (limitBytes >= EQUAL_LIMIT_SHARE * highestBytes) return limits.includes(undefined) ? floorBytes : 0;
-  return master === own ? floorBytes : Math.min(neededBytes, highestBytes);
+  const isSmaller = limits.some((each) => limitBytes < EQUAL_LIMIT_SHARE * (each ?? 0));
+  if (!isSmaller && !limits.includes(undefined)) return 0;
+  if (master !== own) return isSmaller ? NO_EVICTION : floorBytes;
+  if (own.usedBytes === undefined) return floorBytes;
+  const neededBytes = Math.ceil(FLOOR_MARGIN * own.usedBytes);
+  if (neededBytes <= limitBytes) return 0;
+  if (floorBytes !== NO_EVICTION) return floorBytes;
+  return isSmaller || exceedsOwnLimit(local) ? neededBytes : 0;
 }
 
 /** Why this machine must not get a server of the shard; null if it may. */

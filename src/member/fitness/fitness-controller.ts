@@ -15,6 +15,7 @@ import type { LocalView } from '../decisions/local-view.js';
 import { isSpreadEvenlyWith } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { memberOfServer, serverAddress, type MemberName } from '../model/member-list.js';
+import { NO_EVICTION } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
@@ -54,8 +55,7 @@ export class FitnessController {
   };
   /** Why this replica would evict keys as the master. */
   private shortage: string | null = null;
-  private floorBytes = 0;
-  private hasToldFloor = false;
+  private floorBytes = NO_EVICTION;
   private hasToldHandicap = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
@@ -136,7 +136,8 @@ export class FitnessController {
       .serversOf(this.peerNames)
       .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
     this.tellHandicap(this.shortage === null ? handicapOf(own) : GREATEST_HANDICAP);
-    this.tellFloor(decideFloor(local, this.floorBytes));
+    this.floorBytes = decideFloor(local, this.floorBytes);
+    server?.ensure('floor', ['CONFIG', 'SET', 'memory-limit-floor', String(this.floorBytes)]);
     if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
 
     const weaknesses = weaknessesOf(own, others);
@@ -165,13 +166,6 @@ export class FitnessController {
   private memoryNotes(local: LocalView): Note[] {
     if (this.shortage !== null) return [memoryNote(local.own.name, this.shortage)];
     return this.floorBytes > 0 && exceedsOwnLimit(local) ? [floorNote(local.own.name)] : [];
-  }
-
-  private tellFloor(floorBytes: number): void {
-    this.floorBytes = floorBytes;
-    this.hasToldFloor ||= floorBytes > 0;
-    if (this.hasToldFloor)
-      this.server?.ensure('floor', ['CONFIG', 'SET', 'memory-limit-floor', String(floorBytes)]);
   }
 
   private numberInView(name: string): number {

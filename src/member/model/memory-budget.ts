@@ -21,6 +21,9 @@ const BUFFERS = {
   messages: { share: 1 / 32, minMib: 4, maxMib: 16 },
 } as const;
 
+/** The `memory-limit-floor` of a server that may have the data of a larger machine. */
+export const NO_EVICTION = Number.MAX_SAFE_INTEGER;
+
 export interface MemoryBudget {
   /** The default of `maxmemory`, which the member's servers share. */
   readonly dataBytes: number;

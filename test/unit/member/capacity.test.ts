@@ -91,6 +91,38 @@ test('a small member that has to take over evicts nothing, until all members are
   expect(call(world, 'b', 'DBSIZE')).toBeLessThan(61);
 });
 
+test.each([
+  ['a group', CACHE],
+  ['a shard', { ...CACHE, shardCount: 1 }],
+])('small members that restart without the large master evict nothing: %s', LIMIT, (_name, options) => {
+  const world = new ServedWorld();
+  for (const host of THREE.members)
+    world.start(host, { ...options, maxMemoryBytes: (host === 'a' ? 16 : 5) * MB });
+  untilReady(world, THREE.members);
+  fill(world, 'a', 15, 100_000);
+  world.advance(3000);
+  for (const host of THREE.members) world.kill(host);
+  for (let round = 0; round < 2; round++) {
+    for (const host of ['b', 'c']) world.start(host);
+    untilReady(world, ['b', 'c']);
+    expect(call(world, 'b', 'SET', 'k', '1')).toBe('OK');
+    world.advance(3000);
+    expect(call(world, 'b', 'DBSIZE')).toBe(61);
+    for (const host of ['b', 'c']) world.kill(host);
+  }
+});
+
+test('a full cache keeps its limit after a restart without one member', LIMIT, () => {
+  const world = formed({ ...CACHE, maxMemoryBytes: 5 * MB });
+  fill(world, 'a', 15, 100_000);
+  world.advance(3000);
+  for (const host of THREE.members) world.kill(host);
+  for (const host of ['b', 'c']) world.start(host);
+  untilReady(world, ['b', 'c']);
+  world.advance(3000);
+  expect(call(world, 'b', 'CONFIG', 'GET', 'memory-limit-floor')).toEqual(['memory-limit-floor', '0']);
+});
+
 test('the default budget follows the layout and not the flags, and idle servers count', LIMIT, async () => {
   const totalMemoryBytes = 500 * MB;
   const options: ServedOptions = { ...THREE, shardCount: 1, totalMemoryBytes };
