@@ -1,9 +1,11 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
 import { Screen } from '../../../src/apps/vedette/screen.js';
+import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
+import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-layout.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
-import type { Fault } from '../../simulator/faults/fault.js';
+import { FOR_GOOD, type Fault } from '../../simulator/faults/fault.js';
 import { MAX_MACHINES } from '../../simulator/plan/server-names.js';
 import { carelessScenario, stepAt } from '../../simulator/scenarios/careless-scenarios.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
@@ -74,6 +76,36 @@ testMutations([
         shardCount: 1,
       }),
     rules: ['durable-writes'],
+  },
+  {
+    name: 'members replace a layout without its majority, and without an operator',
+    apply: () =>
+      patch(
+        LayoutController,
+        'reconcile',
+        (original) =>
+          function (this: LayoutController, groupView, layout) {
+            if (abandonedMachines(groupView, layout).length > 0)
+              this.request(
+                (view, now) => decideForcing(view, now, layout.version + 1),
+                () => undefined,
+                true,
+              );
+            original.call(this, groupView, layout);
+          },
+      ),
+    plan: (seed) => ({
+      ...carelessScenario(
+        seed,
+        [
+          ...[1, 2].map((rank) => at(300, FOR_GOOD, { kind: 'kill', target: serverRole(1, rank) })),
+          stepAt(500, { step: 'change-list', removes: 'down', adds: 'as many', rollout: 'at once' }),
+        ],
+        { shardCount: 1 },
+      ),
+      chaosMs: 3000,
+    }),
+    rules: ['layout-majority'],
   },
   {
     name: 'accept-loss does not end the wait for lost disks',

@@ -32,6 +32,7 @@ import { checkMigratedKeys } from './migrated-keys.js';
 import { checkMovedKeys } from './moved-keys.js';
 import { checkNameOutage } from './name-outage.js';
 import { checkNamedMaster } from './named-master.js';
+import { checkLayoutMajority } from './layout-majority.js';
 import { checkOneGroup } from './one-group.js';
 import { checkOneLeaderAtATime } from './one-leader-at-a-time.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
@@ -118,6 +119,7 @@ export function installCheckers(scene: Scene): void {
   checkSteadyMaster(scene);
   checkEndedLease(scene);
   checkOneGroup(scene);
+  checkLayoutMajority(scene);
   checkDeclaredVotes(scene);
   checkNamedMaster(scene);
   checkLastingChanges(scene);

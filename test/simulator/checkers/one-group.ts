@@ -1,22 +1,32 @@
-/** The folders of the members of `vedette serve` never have the ids of two groups. */
+/**
+ * Two members of `vedette serve` never have the ids of different groups. The exception is a machine that no member of the newer
+ * group lists: if all listed disks are empty, nothing tells of it.
+ */
 import type { Scene } from '../run/scene.js';
-import { DIRECTORY } from '../serve/served-world.js';
+import { storedStates } from '../serve/member-states.js';
 
 export function checkOneGroup(scene: Scene): void {
   const world = scene.machines?.world;
   if (world === undefined) return;
-  const look = (): void => {
-    const hostsByGroup = new Map<string, string>();
-    for (const host of world.machines.keys()) {
-      const text = world.virtualWorld.host(host).disk.text(`${DIRECTORY}/member/member.json`) ?? '';
-      const id = /"group": \{\s*"id": "(\w+)"/.exec(text)?.[1];
-      if (id !== undefined) hostsByGroup.set(id, host);
+  /** In the order of their founding. */
+  const knownIds = new Set<string>();
+  const check = (): void => {
+    const idsByHost = new Map(
+      [...storedStates(world)].flatMap(([host, { group }]) => (group === null ? [] : [[host, group.id]])),
+    );
+    for (const id of idsByHost.values()) knownIds.add(id);
+    const order = [...knownIds];
+    for (const [host, id] of idsByHost) {
+      const { members, witnesses = [] } = world.machine(host).options;
+      const older = [...members, ...witnesses].find(
+        (other) => order.indexOf(idsByHost.get(other) ?? id) < order.indexOf(id),
+      );
+      if (older !== undefined)
+        return scene.violate('one-group', `${older} and ${host} have different groups`);
     }
-    if (hostsByGroup.size > 1)
-      scene.violate('one-group', `${[...hostsByGroup.values()].join(' and ')} have different groups`);
   };
   // A member starts its parts when it has saved a group, and only a fault takes a group from a folder.
-  scene.on('composed', look);
-  scene.on('fault', look);
-  scene.on('settled', look);
+  scene.on('composed', check);
+  scene.on('fault', check);
+  scene.on('settled', check);
 }
