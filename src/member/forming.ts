@@ -54,7 +54,7 @@ export class Forming {
 
   /** Takes the next step, and returns its notes. Null: damaged files keep this member from it. */
   reconcile(report: Report): readonly Note[] | null {
-    const { machine, peers, repair } = this.context;
+    const { machine, peers, repair, visitors } = this.context;
     const formation = decideFormation(report, peers.contacts, (text) =>
       machine.platform.hash.sha256Hex(text),
     );
@@ -66,8 +66,11 @@ export class Forming {
         formation.kind === 'join' ? new GroupView(report, formation.group, peers.contacts) : null;
       if (groupView === null || !repair.setAside(groupView)) return null;
     }
-    this.roster = 'roster' in formation ? formation.roster : null;
-    return this.follow(formation);
+    const isEmpty = ![report, ...peers.reports].some(hasData);
+    const objections =
+      'roster' in formation && isEmpty ? visitors.objections(report.list, report.name) : null;
+    this.roster = 'roster' in formation && objections === null ? formation.roster : null;
+    return objections ?? this.follow(formation);
   }
 
   close(): void {
@@ -75,7 +78,7 @@ export class Forming {
   }
 
   private follow(formation: Formation): readonly Note[] {
-    const { machine, settings, folder, log, visitors, onChange } = this.context;
+    const { machine, settings, folder, log, onChange } = this.context;
     const { self, list, source } = settings;
     const announce = (text: string) => (): void => {
       log.notice(text);
@@ -95,9 +98,6 @@ export class Forming {
         this.moveIn ??= this.owner.createMoveIn(source);
         return [this.moveIn.reconcile()];
       case 'found': {
-        const isAloneAndEmpty = list.names.length === 1 && !hasData(formation.reports[0]);
-        const objections = isAloneAndEmpty ? visitors.objections() : null;
-        if (objections !== null) return objections;
         const layout =
           list.shardCount !== undefined
             ? firstShardedLayout(formation.reports, list.shardCount)

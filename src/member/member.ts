@@ -470,9 +470,10 @@ export class Member {
   /** Starts the parts, when the member is admitted. */
   private begin(groupView: GroupView): void {
     const { folder, settings, admitter } = this;
-    if (this.departure.holdsBack(groupView)) return;
+    const isHeldBack = this.departure.holdsBack(groupView);
     if (!admitter.admits(groupView))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
+    if (isHeldBack) return this.tell([]);
     const obstacles = this.departure.prepareReturn(groupView);
     if (obstacles !== null) return this.tell(obstacles);
     // A server that the group has removed meanwhile must not start.

@@ -9,7 +9,7 @@ import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/layout.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import { serverIn, type Group, type Report, type Trouble } from '../model/report.js';
+import { hasData, serverIn, type Group, type Report, type Trouble } from '../model/report.js';
 import type { ShardView } from './shard-view.js';
 
 export interface AdmissionFacts {
@@ -184,6 +184,7 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
 }
 
 const COPY = 'A member has a copied data directory';
+const WRONG_LIST = 'A member has the wrong member list';
 
 function copyOf(own: Report, original: string): Objection {
   const text = `The data directory of ${own.name} was copied from ${original}. It serves no clients, because their writes would reach the original group. To make the copies a separate group:`;
@@ -210,7 +211,7 @@ function loneList(facts: AdmissionFacts): Objection | null {
   const text = `${own.name} lists only itself, but its data directory belongs to ${savedName} in a larger group. Restart it with ${list}. To shrink a group to one member, shrink it to two first. To make this directory a separate group:`;
   return {
     kind: 'list',
-    title: 'A member has the wrong member list',
+    title: WRONG_LIST,
     text,
     command: `vedette group separate ${own.name}`,
   };
@@ -228,7 +229,11 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
     own.phase === 'running' || workingListed(facts).length > 0
       ? strangers.find(({ name }) => name === own.sentinel?.master && facts.shard?.isLeader(name) === true)
       : strangers.at(0);
-  return stranger === undefined ? null : copyOf(own, `the running group of ${describeList(stranger.list)}`);
+  if (stranger === undefined) return null;
+  if (savedName !== own.name || hasData(own))
+    return copyOf(own, `the running group of ${describeList(stranger.list)}`);
+  const text = `${own.name} has no data and serves no clients, because its list has none of the members that run the group. If it was removed, stop it. To move the group to it, keep those members running, and first give all members the list ${[...stranger.list.names, ...own.list.names].join(',')}.`;
+  return { kind: 'list', title: WRONG_LIST, text, command: null };
 }
 
 /** The others have changed the secret, and do not give it to this member. */

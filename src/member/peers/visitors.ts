@@ -2,11 +2,11 @@
  * Notices a member that takes part in the group although no other member lists it. Nobody asks it, so only its own requests show it.
  * A new member begins like that, and so does a removed one that starts with an empty folder.
  *
- * In the same way a member that lists only itself notices a group that lists it.
+ * In the same way a member without a group notices one that lists it.
  */
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { MemberName } from '../model/member-list.js';
+import type { MemberList, MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { REPORT_EXPIRY_MS, WARNING_DELAY_MS, ROUND_MS } from '../times.js';
 
@@ -32,14 +32,21 @@ export class Visitors {
     this.claim = { name, atMs: this.clock.monotonicMs() };
   }
 
-  /** Why a member that lists only itself founds no group yet; null if it may. Clients of the other group would write to it. */
-  objections(): Note[] | null {
+  /** Why this member helps to found no empty group yet; null if it may. Clients of the other group would use it. */
+  objections({ names }: MemberList, self: MemberName): Note[] | null {
     const nowMs = this.clock.monotonicMs();
     const { claim } = this;
-    if (claim === null || nowMs - claim.atMs > REPORT_EXPIRY_MS)
-      return nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
-    const text = `${claim.name} has this member in its list, but this member lists only itself.`;
-    return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
+    const isAlone = names.length === 1;
+    // A listed member is asked, and its answer decides.
+    if (claim === null || nowMs - claim.atMs > REPORT_EXPIRY_MS || names.includes(claim.name))
+      return isAlone && nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
+    if (isAlone) {
+      const text = `${claim.name} has this member in its list, but this member lists only itself.`;
+      return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
+    }
+    const text = `${self} forms no new group, because ${claim.name} has it in the list of an existing one.`;
+    const detail = `To begin without its data, stop ${claim.name}. To keep them, first give all members the list ${[claim.name, ...names].join(',')}.`;
+    return [{ kind: 'problem', text, detail }];
   }
 
   notes({ all }: GroupView): Note[] {

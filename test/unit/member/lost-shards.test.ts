@@ -244,6 +244,41 @@ test.each([
   expect(call(world, members[0], 'DBSIZE')).toBe(keyCount);
 });
 
+test('new members whose list has lost all old ones say so, and name a list that works', LIMIT, async () => {
+  const world = formed(TWO_SHARDS);
+  fill(world, 'a', 2);
+  const added = ['d', 'e', 'f'];
+  for (const host of ['a', 'b']) world.kill(host);
+  for (const host of added) world.start(host, { ...TWO_SHARDS, members: ['c', ...added] });
+  world.advance(1000);
+  restartWith(world, added, TWO_SHARDS);
+  world.advance(1000);
+  for (const host of ['a', 'b']) world.start(host);
+  world.advance(10_000);
+  const { output } = await vedette(world, 'status d');
+  const members = /give all members the list (\S+)\./.exec(output)![1].replaceAll(':6379', '').split(',');
+  restartWith(world, members, TWO_SHARDS);
+  untilReady(world, members);
+  expect((await vedette(world, 'group rebalance d --members d,e,f')).status).toBe(0);
+  expect([hostsOfShard(world, 1), call(world, 'd', 'DBSIZE')]).toEqual([added, 8]);
+});
+
+test('empty members form no new group while an unlisted one has the data', LIMIT, async () => {
+  const world = formed(TWO_SHARDS);
+  fill(world, 'a', 2);
+  world.advance(3000);
+  for (const host of ['b', 'c']) world.loseDisk(host);
+  world.advance(1000);
+  restartWith(world, ['b', 'c', 'd'], TWO_SHARDS);
+  world.advance(10_000);
+  const { output } = await vedette(world, 'status b');
+  expect(output).toMatch(/give all members the list a\S*,b\S*,c\S*,d/);
+  restartWith(world, ['a', 'b', 'c', 'd'], TWO_SHARDS);
+  world.advance(15_000);
+  expect((await vedette(world, 'group accept-loss a')).status).toBe(0);
+  expect(call(world, 'd', 'DBSIZE')).toBe(8);
+});
+
 test('disks that return after accept-loss do not bring their layout back', LIMIT, async () => {
   const world = formed(TWO_SHARDS);
   fill(world, 'a', 2);

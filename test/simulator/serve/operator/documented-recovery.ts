@@ -128,10 +128,12 @@ export class DocumentedRecovery {
     const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
       (host) => !roster.members.includes(host) && !group.runsServerOn(host),
     );
+    const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (removable !== undefined)
       await this.removeFile(removable.split(':')[0], removable.split(' ').at(-1)!);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
+    else if (jointList) await this.useList(jointList);
     else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
     else if (output.includes('has a wrong clock') && this.synchronizeClocks()) return true;
     else if (status === DOWN) return false;
@@ -190,6 +192,14 @@ export class DocumentedRecovery {
   private async restartWithMoreMemory(): Promise<void> {
     this.context.scene.emit('repaired', 'more memory', '');
     await this.updateMembers();
+  }
+
+  private async useList(hosts: readonly string[]): Promise<void> {
+    const { scene, roster, machines } = this.context;
+    scene.emit('repaired', 'a list of the old and the new members', hosts.join());
+    roster.members = hosts;
+    await this.updateMembers();
+    machines.updateSidecar();
   }
 
   private async stopMembers(hosts: readonly string[]): Promise<void> {
