@@ -245,7 +245,7 @@ export function describeRefusal(refusal: ReplicaRefusal): string {
         ? 'is not a member of the durable group yet'
         : 'does not run in durable mode (min-replicas-to-acknowledge is 0)';
     case 'too-few-members':
-      return `${refusal.answers} of ${refusal.needed} needed members answer`;
+      return `lacks votes: ${refusal.needed} members must answer, and only ${refusal.answers} ${refusal.answers === 1 ? 'does' : 'do'}`;
     case 'disk-problem':
       return 'cannot write to its disk';
     case 'promotion-refused':

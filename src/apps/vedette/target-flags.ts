@@ -17,7 +17,7 @@ import { hasSentinel, unmanagedServerMode } from './instance-detection.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
-import type { OrderWords } from './serve/roster.js';
+import type { OrderWords } from './serve/command-words.js';
 
 export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
@@ -83,9 +83,11 @@ export async function accessByAddress(
     hasSentinel(platformFor(platform, flags, changeLog(platform)), candidates, flags.timeout);
   const hasSentinelPort = addresses.some(({ port }) => port === SENTINEL_PORT);
   if (hasSentinelPort && (await areSentinels(addresses))) return accessToSeeds(platform, flags, addresses);
-  if (hasSentinelPort) return accessToMembers(platform, flags, names, absentMember);
+  if (hasSentinelPort && absentMember === 'fail')
+    return accessToMembers(platform, flags, names, absentMember);
   const access = await accessToMembers(platform, flags, names, 'show');
   if (access.absence === undefined) return access;
+  if (hasSentinelPort) return accessToSeeds(platform, flags, addresses);
   const { machine, target } = access;
   const [isSentinel, ...modes] = await Promise.all([
     areSentinels(addresses),

@@ -331,8 +331,8 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
       return `another member (${why.best.slice(0, 8)}) has more of the data`;
     case 'too-few-answers':
       return (
-        `${why.answers} members have answered, and ${why.needed} are needed to be sure that no acknowledged write is ` +
-        `missing; no vote came from ${why.missing.map(formatAddress).join(' or ')}`
+        `${why.answers} ${why.answers === 1 ? 'member has' : 'members have'} answered, and ${why.needed} are needed to be sure ` +
+        `that no acknowledged write is missing; no vote came from ${why.missing.map(formatAddress).join(' or ')}`
       );
     case 'missing-copies':
       return `an acknowledged write may be only at ${why.missing.map(formatAddress).join(' or ')}, which does not answer with its data`;

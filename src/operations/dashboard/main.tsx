@@ -3,8 +3,8 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
 import { consistencyText } from '../monitoring/model/consistency.js';
-import { withNames, joinedSentences } from '../monitoring/format.js';
-import { headlineOf, shownMigration, titleOf } from '../monitoring/headline.js';
+import { withNames } from '../monitoring/format.js';
+import { describeFact, headlineOf, leadOf, paragraphsOf, shownMigration } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
@@ -48,7 +48,9 @@ function Page() {
       .catch((error: Error) => setProblem(error.message));
   if (status === null) return <p>{problem || 'Connecting …'}</p>;
   const utcOffsetMs = -new Date(status.timeMs).getTimezoneOffset() * 60_000;
-  const { served } = status;
+  const { served, health } = status;
+  const warning = health === 'healthy' && leadOf(status) !== undefined ? ' with a warning' : '';
+  const label = shownMigration(status) ? 'Migrating' : `${LABELS[health]}${warning}`;
   const names = new Map(
     served?.flatMap(({ name, addresses }) => addresses.map((address) => [address, name])),
   );
@@ -60,8 +62,7 @@ function Page() {
         </p>
       )}
       <h1 class={`card ${status.health}`} aria-live="polite">
-        <span class="tone">{shownMigration(status) ? 'Migrating' : LABELS[status.health]}.</span>{' '}
-        {headlineOf(status, utcOffsetMs).join(' ')}
+        <span class="tone">{label}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
       </h1>
       <main>
         <div class="members">
@@ -86,14 +87,19 @@ function Page() {
           )}
           <h2>Findings</h2>
           {status.causes.length === 0 && <p class="quiet">None.</p>}
-          {status.causes.map((cause) => (
+          {paragraphsOf(status, utcOffsetMs).map(({ cause, title, text, commands }) => (
             <section class={`card ${cause.severity}`}>
               <h3>
-                <span class="tone">{LABELS[cause.severity]}:</span>{' '}
-                {titleOf(cause, status.timeMs, utcOffsetMs)}
+                <span class="tone">{title === null ? 'Details' : `${LABELS[cause.severity]}:`}</span> {title}
               </h3>
-              <p>{joinedSentences([cause.reason, ...cause.advice])}</p>
-              {cause.commands.length > 0 && <pre>{cause.commands.join('\n')}</pre>}
+              <p>{text}</p>
+              {commands.length > 0 && <pre>{commands.join('\n')}</pre>}
+              {cause.evidence.length > 0 && (
+                <details>
+                  <summary class="quiet">Evidence</summary>
+                  <pre>{cause.evidence.map(describeFact).join('\n')}</pre>
+                </details>
+              )}
             </section>
           ))}
           <Failovers failovers={failovers} named={(text) => withNames(text, names)} />

@@ -1,4 +1,5 @@
 /** The picture of `vedette serve`: one card for each member, and each master above the other members of its group. */
+import { forecastsOf } from '../monitoring/headline.js';
 import { shardTitle, type ServedMemberStatus, type Status } from '../monitoring/model/status.js';
 import { figuresOf } from './topology.js';
 
@@ -13,12 +14,14 @@ export function ServedMembers({
   const groupOf = ({ group }: ServedMemberStatus) =>
     mode === 'cluster' ? group : (groups.at(0)?.name ?? null);
   const others = members.filter((member) => !groups.some(({ name }) => name === groupOf(member)));
+  const healthy = groups.filter(({ verdict }) => verdict.health === 'healthy');
+  const forecasts = forecastsOf(healthy);
   return (
     <>
       <h2>Members</h2>
       <div class="groups">
         {groups.map((group) => {
-          const { name, master, verdict, forecast } = group;
+          const { name, master, verdict } = group;
           const own = members.filter((member) => groupOf(member) === name);
           const followers = own.filter(({ addresses }) => !addresses.includes(master));
           return (
@@ -26,11 +29,12 @@ export function ServedMembers({
               {mode === 'cluster' && <h3>{shardTitle(group)}</h3>}
               <div class="row">{own.filter((member) => !followers.includes(member)).map(cardOf)}</div>
               {followers.length > 0 && <div class="row branches">{followers.map(cardOf)}</div>}
-              {verdict.health === 'healthy' && <p>{forecast}</p>}
+              {verdict.health === 'healthy' && <p>{forecasts.own[healthy.indexOf(group)]}</p>}
             </section>
           );
         })}
       </div>
+      {forecasts.shared.length > 0 && <p>{forecasts.shared.join(' ')}</p>}
       {others.length > 0 && (
         <section class="card">
           <div class="row">{others.map(cardOf)}</div>

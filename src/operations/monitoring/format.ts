@@ -51,3 +51,16 @@ export function joinedSentences(texts: readonly string[]): string {
     .map((text, index, all) => (index < all.length - 1 ? text.replace(/:$/, ' (see below).') : text))
     .join(' ');
 }
+
+/** Begins a sentence with a clause. A clause that begins with a name or an address stays as it is. */
+export function capitalized(clause: string): string {
+  return clause.replace(
+    /^(?:it|its|the|most|if|no|none|only|another|this) /,
+    (word) => word[0].toUpperCase() + word.slice(1),
+  );
+}
+
+/** Splits a text after each full stop that is outside of quotes and parentheses. */
+export function sentencesOf(text: string): string[] {
+  return text.split(/(?<=\.) (?![^()]*\))(?=(?:[^"]*"[^"]*")*[^"]*$)/).filter((sentence) => sentence !== '');
+}

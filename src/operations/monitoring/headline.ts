@@ -1,35 +1,101 @@
-/** The first sentences of `vedette status` and of the page. Pure, and browsers run it too. */
+/** The sentences of `vedette status` and of the dashboard, in which none is said twice. Pure, and browsers run it too. */
 import { formatTimestamp } from '../../base/log/timestamp.js';
-import { listed } from './format.js';
-import type { Cause, MigrationStatus, Status } from './model/status.js';
+import { enumerated, joinedSentences, listed, sentencesOf } from './format.js';
+import type { Fact } from './model/facts/fact.js';
+import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from './model/status.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-const MOST_CAUSES = 2;
+
+/** These findings are about the design of a deployment, which may be intended, and not about something that is broken. */
+const OF_DESIGN: readonly FindingCode[] = [
+  ...(['no-persistence', 'small-backlog', 'even-voters', 'one-host', 'shared-machine'] as const),
+  ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
+];
 
 /** The migration that the headline shows in place of the health, unless something else is wrong. */
 export function shownMigration({ migration, health }: Status): MigrationStatus | undefined {
   return health === 'healthy' || migration?.phase === 'replicating' ? migration : undefined;
 }
 
+/** The one cause that the headline names. Beside the health `healthy` it is a warning. */
+export function leadOf(status: Status): Cause | undefined {
+  const { causes, health } = status;
+  if (shownMigration(status) !== undefined) return undefined;
+  if (health !== 'healthy') return causes.find(({ severity }) => severity === health) ?? causes.at(0);
+  return causes.find(({ codes }) => codes.some((code) => !OF_DESIGN.includes(code)));
+}
+
 /** @param utcOffsetMs the reader's local time minus UTC */
-export function headlineOf(status: Status, utcOffsetMs: number): string[] {
-  const { causes, health, outlook, served, summary, timeMs } = status;
+export function headlineOf(status: Status, utcOffsetMs: number, maxMembers = 3): string[] {
+  const { outlook, served, summary, timeMs } = status;
   const migration = shownMigration(status);
   if (migration !== undefined) return [migration.text];
-  const grave = causes.filter(
-    ({ severity, isAbsence, codes }) => isAbsence || severity === health || codes.includes('overloaded'),
-  );
-  if (grave.length === 0) return [served === undefined ? summary : outlook];
-  const titles = grave.slice(0, MOST_CAUSES).map((cause) => `${titleOf(cause, timeMs, utcOffsetMs)}.`);
-  return [titles.join(' '), outlook];
+  const lead = leadOf(status);
+  if (lead === undefined) return [served === undefined ? summary : outlook];
+  return [`${titleOf(lead, timeMs, utcOffsetMs, maxMembers)}.`, outlook];
+}
+
+export interface Paragraph {
+  readonly cause: Cause;
+  /** Null for the cause that the headline names. */
+  readonly title: string | null;
+  readonly text: string;
+  readonly commands: readonly string[];
+}
+
+/** The headline's cause comes first. A later one leaves out the sentences and commands that the reader has had. */
+export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3): Paragraph[] {
+  const lead = leadOf(status);
+  const told = new Set(headlineOf(status, utcOffsetMs, maxMembers).flatMap(sentencesOf));
+  const isNew = (text: string): boolean => !told.has(text) && Boolean(told.add(text));
+  const causes = status.causes.toSorted((a, b) => Number(b === lead) - Number(a === lead));
+  return causes.flatMap((cause) => {
+    const title = cause === lead ? null : titleOf(cause, status.timeMs, utcOffsetMs, maxMembers);
+    const isTitleNew = title !== null && isNew(`${title}.`);
+    const commands = cause.commands.filter(isNew);
+    const sentences = [cause.reason, ...cause.advice]
+      .flatMap(sentencesOf)
+      .filter((sentence) => commands.length > 0 || cause.commands.length === 0 || !sentence.endsWith(':'))
+      .filter(isNew);
+    const text = joinedSentences(sentences);
+    return isTitleNew || text !== '' || commands.length > 0 ? { cause, title, text, commands } : [];
+  });
+}
+
+/** The forecast of each group, and then one sentence for each statement that several groups share. */
+export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; shared: string[] } {
+  const sentences = groups.map(({ forecast }) => sentencesOf(forecast));
+  const holdersOf = (sentence: string): string[] =>
+    groups.filter((_, index) => sentences[index].includes(sentence)).map(({ name }) => name);
+  const repeated = [...new Set(sentences.flat())].filter((sentence) => holdersOf(sentence).length > 1);
+  return {
+    own: sentences.map((each) => each.filter((sentence) => !repeated.includes(sentence)).join(' ')),
+    shared: repeated.map((sentence) => {
+      const holders = holdersOf(sentence);
+      const start = holders.length === groups.length ? 'In each case' : `For ${enumerated(holders)}`;
+      const clause = sentence
+        .replace('that it has', 'that the successor has')
+        .replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase());
+      return `${start}, ${clause}`;
+    }),
+  };
+}
+
+/** `false: a accepts writes (OOM at a trial write)` */
+export function describeFact({ claim, value, source }: Fact): string {
+  return `${value === null ? 'unknown' : value ? 'true' : 'false'}: ${claim} (${source})`;
 }
 
 /** `a is down since 10:30`, `A replica has no link to its master (b)`. */
-export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, mostMembers = 3): string {
+export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMembers = 3): string {
   const { title, sinceMs, isAbsence, members } = cause;
   if (sinceMs !== null) return `${title} since ${timeOf(sinceMs + utcOffsetMs, nowMs + utcOffsetMs)}`;
-  const isNamed = isAbsence || members.every((member) => title.split(/,? /).includes(member));
-  return isNamed ? title : `${title} (${listed(members, mostMembers)})`;
+  const isNamed =
+    isAbsence ||
+    members.every(
+      (member) => title.split(/,? /).includes(member.split('/')[0]) || title.split(/,? /).includes(member),
+    );
+  return isNamed ? title : `${title} (${listed(members, maxMembers)})`;
 }
 
 /** `10:30`, with the date if that is not today. */

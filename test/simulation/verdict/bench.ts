@@ -3,7 +3,6 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
-import type { Served } from '../../../src/operations/monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/operations/monitoring/reading/survey.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
@@ -142,11 +141,21 @@ export class Bench {
     return reply;
   }
 
+  /** As {@link asClient}, for a client that does not ask whether the sentinels suspect the master. */
+  takesDirectWrite(): boolean {
+    const { master } = this;
+    if (master === null) return false;
+    const connection = this.connect('client', master);
+    const reply = this.ask(connection, ['SET', `${TAG}direct`, '1']);
+    connection.close();
+    return reply === 'OK';
+  }
+
   hasKey(name: string, key: string): boolean {
     return this.call(name, 'EXISTS', TAG + key) === 1;
   }
 
-  async status(served?: Served): Promise<Status> {
+  async status(): Promise<Status> {
     const { mode } = this.layout;
     const seeds = (mode === 'sentinel' ? this.voters : this.names).map((name) => ({
       host: this.hostOf(name).address,
@@ -159,7 +168,6 @@ export class Bench {
       serverCredentials: this.observerLogin,
       sentinelCredentials: {},
       timeoutMs: DEFAULT_TIMEOUT_MS,
-      served,
     });
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));

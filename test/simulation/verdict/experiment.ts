@@ -13,6 +13,8 @@ export interface Case {
 
 export interface Outcome {
   readonly tookWrites: boolean;
+  /** The same for a client that ignores the suspicions of the sentinels. */
+  readonly tookDirectWrites: boolean;
   /** The address of the new master. */
   readonly winner: string | null;
   readonly winnerTookWrites: boolean;
@@ -80,6 +82,7 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   const status = await bench.status();
   const group = status.groups.find(({ name }) => layout.mode === 'sentinel' || name.startsWith('0-'));
   const tookWrites = bench.asClient('SET', 'last', '1') === 'OK';
+  const tookDirectWrites = tookWrites || bench.takesDirectWrite();
   world.advance(50);
   const master = bench.names.find((name) => bench.addressOf(name) === group?.master) ?? bench.servers[0];
   if (victim === 'host') bench.hostOf(master).powerLoss();
@@ -105,7 +108,7 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   return {
     status,
     verdict: group?.verdict ?? null,
-    outcome: { tookWrites, winner: address, winnerTookWrites, hasLostData },
+    outcome: { tookWrites, tookDirectWrites, winner: address, winnerTookWrites, hasLostData },
   };
 }
 
@@ -142,7 +145,9 @@ export function* contradictions(
     if (mistakes.length === 0) yield 'a doubt without a mistake';
     return;
   }
-  if ((verdict.outage === null) !== tookWrites)
+  // The verdict may say itself that only some clients can write.
+  const isAvoided = verdict.risks.some((text) => text.includes('clients that check this'));
+  if ((verdict.outage === null) !== (isAvoided ? outcome.tookDirectWrites : tookWrites))
     yield tookWrites ? 'an outage, but a write worked' : 'no outage, but a write failed';
   // During an outage the verdict does not look at hosts.
   if (victim === 'host' && verdict.outage !== null && verdict.successor !== null) return;

@@ -131,7 +131,7 @@ describe('a replica of a failed master', () => {
     cluster.advance(20_000);
     expect(masterOfFirstSlot()).toEqual([]);
     expect(reasonOf('r1-1')).toMatch(
-      /^The durable group does not agree: 1 members have answered, and 2 are needed/,
+      /^The durable group does not agree: 1 member has answered, and 2 are needed/,
     );
     const logged = cluster
       .linesOf('r1-1')

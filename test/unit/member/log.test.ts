@@ -6,7 +6,7 @@ import { waitingFor } from '../../../src/member/model/note-kinds.js';
 import { Notes } from '../../../src/member/notes.js';
 import { damageFiles } from '../../simulator/serve/damage.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
-import { PLAIN_ORDERS, rosterOf } from '../../../src/apps/vedette/serve/roster.js';
+import { notesOf } from '../../../src/apps/vedette/status/group/released-notes.js';
 import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
@@ -45,10 +45,22 @@ test('the sentences of a member of 0.2.0 are shown like notes with fields', () =
   world.start('a');
   world.advance(8000);
   const reports = ['a', 'c'].map((host) => world.machine(host).member!.report);
-  const { notes, losses, failedLinks } = rosterOf(reports[0]!.list, reports, PLAIN_ORDERS);
-  expect(losses[0]).toMatchObject({ emptied: ['a'], silent: ['b'], best: 'c' });
+  const fieldsOf = (report: (typeof reports)[number]) =>
+    notesOf(report).map(({ kind, command, absent, loss }) => [
+      kind,
+      command,
+      absent?.name,
+      loss?.empty,
+      loss?.silent,
+      loss?.best,
+    ]);
+  expect(reports.flatMap(notesOf).find(({ loss }) => loss)?.loss).toMatchObject({
+    empty: ['a:6379'],
+    silent: ['b:6379'],
+    best: 'c:6379',
+  });
   const released = reports.map((report) => ({ ...report, typedNotes: undefined }));
-  expect(rosterOf(reports[0]!.list, released, PLAIN_ORDERS)).toMatchObject({ notes, losses, failedLinks });
+  expect(released.map(fieldsOf)).toEqual(reports.map(fieldsOf));
 });
 
 test('a warning of a part is logged once while it keeps coming', () => {

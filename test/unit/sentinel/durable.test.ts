@@ -132,7 +132,7 @@ describe('a master of a durable group that is lost', () => {
     group.advance(9000);
     expect(group.masterAt('sentinel-1')).toBe('server-1');
     expect(text(group.call('sentinel-1', 'SENTINEL', 'CKQUORUM', MASTER_NAME))).toMatch(
-      /^NOTSAFE .*not possible without the loss of acknowledged writes \(1 of 2 needed members answer; /,
+      /^NOTSAFE .*not possible without the loss of acknowledged writes \(lacks votes: 2 members must answer, and only 1 does; /,
     );
     const returnMs = group.nowMs;
     group.resume('server-2');

@@ -23,7 +23,7 @@ export async function serversFrom(
   platform: Platform,
   flags: ServerFlags,
   command: Command,
-): Promise<{ machine: Platform; servers: Source & Pick<Target, 'served'> }> {
+): Promise<{ machine: Platform; servers: Source & Pick<Target, 'group'> }> {
   const { server, sentinel, cluster } = flags;
   if ([server ?? sentinel ?? cluster, command.args.at(0)].filter((given) => given !== undefined).length !== 1)
     command.error('error: one of a member, --server, --sentinel or --cluster must be given');

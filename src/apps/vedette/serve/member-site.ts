@@ -4,10 +4,9 @@ import { openSite, respond, type Route } from '../../../operations/monitoring/we
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
 import type { Proxy } from '../../../proxy/proxy.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
-import { addressOf, shortName, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import { addressOf, type MemberList, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
-import { targetOfMembers } from './member-target.js';
 
 export interface Service {
   readonly isReady: boolean;
@@ -40,8 +39,7 @@ export async function openMemberSite(
       return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
     const scope = url.pathname === '/metrics' ? url.searchParams.get('scope') : null;
     if (scope === 'proxy') return ownProxyMetrics(service);
-    if (scope === 'member')
-      url.searchParams.set('member', service.report === undefined ? '' : shortName(self));
+    if (scope === 'member') url.searchParams.set('member', service.report === undefined ? '' : self);
     else if (scope !== null) return respond(400, 'The scope must be member or proxy.\n');
     watching ??= watch(machine, access, service, authorityFile);
     return (await watching).route(url, method);
@@ -83,10 +81,11 @@ async function watch(
   service: Service,
   authorityFile: string | undefined,
 ): Promise<Watching> {
-  const [{ Monitor }, { RequestedMonitor }, { askMembersLoad }] = await Promise.all([
+  const [{ Monitor }, { RequestedMonitor }, { askMembersLoad }, { targetOfMembers }] = await Promise.all([
     import('../../../operations/monitoring/live/monitor.js'),
     import('./requested-monitor.js'),
     import('./members-load.js'),
+    import('./member-target.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
   const reports = (): Report[] => [

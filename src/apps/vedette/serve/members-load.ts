@@ -4,13 +4,15 @@ import { enumerated } from '../../../operations/monitoring/format.js';
 import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { addressOf, shortName, type MemberName } from '../../../member/model/member-list.js';
-import { newestLayoutIn, type Report } from '../../../member/model/report.js';
+import { addressOf, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
 import { joinedSlowLogs } from '../../../member/model/slow-log.js';
 import { passwordHash, passwordToken } from '../../../member/model/users.js';
 import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
 import { PEER_TIMEOUT_MS } from '../../../member/times.js';
-import { labelOfServer } from './sharded-roster.js';
+import { partsOf } from '../../../operations/monitoring/reading/member-text.js';
+import { ReportedGroup } from '../status/group/reported-group.js';
+import { PLAIN_ORDERS } from './command-words.js';
 
 /** Each member with data has the whole slow log, unless it has just started or is cut off. */
 const ASKED_SLOW_LOGS = 3;
@@ -34,7 +36,7 @@ export async function askMembersLoad(
   const keepers = reports
     .filter(({ name, list }) => !list.witnesses.includes(name))
     .slice(0, ASKED_SLOW_LOGS);
-  const missing: string[] = [];
+  const missing: MemberName[] = [];
   const ask = async (report: Report): Promise<PeerAnswer[]> => {
     const connection = new ClientConnection(platform, { address: addressOf(report.name, 'peers') });
     const slowLogCursor = keepers.includes(report) ? '' : undefined;
@@ -43,21 +45,27 @@ export async function askMembersLoad(
     );
     connection.close();
     if (!isError(answer) && answer.waits !== undefined) return [answer];
-    missing.push(shortName(report.name));
+    missing.push(report.name);
     return [];
   };
   const answers = (await Promise.all(reports.map(ask))).flat();
   const { entries } = joinedSlowLogs(answers.flatMap(({ slowLog }) => slowLog ?? []));
   const hasSlowLog = keepers.some(({ name }) => answers.some(({ report }) => report.name === name));
-  const layout = newestLayoutIn(reports);
+  const group = new ReportedGroup(
+    reports.at(0)?.list ?? { names: [], witnesses: [], isCluster: false },
+    reports,
+    PLAIN_ORDERS,
+  );
   const labelOf = (server: string): string =>
-    layout === null ? shortName(server as MemberName) : labelOfServer(layout, server);
+    group.layout === null ? group.nameOf(server as MemberName) : group.nameAt(partsOf(server), 'server');
   return {
     waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
     slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: labelOf(entry.member) })) : null,
     notes:
       missing.length === 0
         ? []
-        : [`Latency and new slow log entries are missing from ${enumerated(missing)}.`],
+        : [
+            `Latency and new slow log entries are missing from ${enumerated(missing.map((name) => group.nameOf(name)))}.`,
+          ],
   };
 }

@@ -3,7 +3,6 @@ import { formatTimestamp } from '../../../base/log/timestamp.js';
 import { formatDuration, listed } from '../../../operations/monitoring/format.js';
 import { Chronicle } from '../../../operations/monitoring/history/chronicle.js';
 import { joinedSteps, titleOf } from '../../../operations/monitoring/history/failovers.js';
-import { namerOf } from '../../../operations/monitoring/model/assess.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
@@ -26,7 +25,7 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
         reason: reading?.problem?.text ?? 'it reports none',
       }));
     const failovers = chronicle.failovers(readings);
-    const named = namerOf(readings);
+    const named = readings.group?.namer(readings) ?? ((text: string): string => text);
     const exitStatus = probes.some(({ reading }) => reading?.answer) ? 0 : 2;
     if (screen.isJson) {
       screen.json({ failovers, missing });
@@ -54,7 +53,7 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
       screen.line(
         wrap(
           named(`No history from ${members}.`) +
-            (target.served === undefined
+            (target.group === undefined
               ? ' Redis and Valkey keep none; vedette watch records their failovers.'
               : ''),
         ),

@@ -1,10 +1,17 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
-import { counted, formatBytes, joinedSentences } from '../../../operations/monitoring/format.js';
-import { headlineOf, shownMigration, titleOf } from '../../../operations/monitoring/headline.js';
+import { counted, formatBytes } from '../../../operations/monitoring/format.js';
+import {
+  describeFact,
+  forecastsOf,
+  headlineOf,
+  leadOf,
+  paragraphsOf,
+  shownMigration,
+  type Paragraph,
+} from '../../../operations/monitoring/headline.js';
 import { backupText } from '../../../operations/monitoring/model/backup.js';
 import {
   shardTitle,
-  type Cause,
   type GroupStatus,
   type ServedMemberStatus,
   type Status,
@@ -18,12 +25,13 @@ const LABELS = {
   healthy: 'HEALTHY',
   'at-risk': 'AT RISK',
   down: 'DOWN',
+  warning: 'HEALTHY with a warning',
   advice: 'advice',
   migrating: 'MIGRATING',
 } as const;
 /** With more groups, healthy ones are only counted. */
 const MOST_GROUPS = 6;
-const MOST_STEPS = 3;
+const MAX_COMMANDS = 3;
 const COMMAND_INDENT = '  $ ';
 
 /** @param showsAll also each server and sentinel, each verdict and each step */
@@ -39,7 +47,8 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   );
   const isShown = ({ group }: { readonly group: string | null }): boolean =>
     !status.groups.some(({ name }) => name === group) || groups.some(({ name }) => name === group);
-  printHeadline(screen, status, utcOffsetMs);
+  const maxMembers = showsAll ? Infinity : 3;
+  printHeadline(screen, status, utcOffsetMs, maxMembers);
   if (status.served !== undefined) {
     screen.line();
     printServedMembers(screen, status, status.served.filter(isShown));
@@ -57,9 +66,12 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
     ]);
   }
   // The causes tell why a verdict is not healthy.
-  const remarks = groups
-    .filter(({ verdict }) => showsAll || verdict.health === 'healthy')
-    .map((group) => verdictOf(screen, status, group));
+  const forecast = groups.filter(({ verdict }) => showsAll || verdict.health === 'healthy');
+  const { own, shared } = forecastsOf(forecast);
+  const remarks = [
+    ...forecast.map((group, index) => verdictOf(screen, status, group, own[index])),
+    ...shared,
+  ];
   const hidden = status.groups.length - groups.length;
   if (hidden > 0)
     remarks.push(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
@@ -69,22 +81,22 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   if (consistency !== null) remarks.push(`${screen.colors.bold('Consistency:')} ${consistency}`);
   if (remarks.length > 0) screen.line();
   for (const remark of remarks) screen.line(wrap(remark, 2, 0));
-  if (status.causes.length > 0) screen.line();
-  for (const cause of status.causes) {
-    const title = titleOf(cause, status.timeMs, utcOffsetMs, showsAll ? Infinity : 3);
-    printCause(screen, shownMigration(status) ? { ...cause, severity: 'advice' } : cause, title, showsAll);
-  }
+  const paragraphs = paragraphsOf(status, utcOffsetMs, maxMembers);
+  if (paragraphs.length > 0) screen.line();
+  for (const paragraph of paragraphs)
+    printCause(screen, paragraph, shownMigration(status) ? 'advice' : paragraph.cause.severity, showsAll);
 }
 
-export function printHeadline(screen: Screen, status: Status, utcOffsetMs: number): void {
-  const [first, ...rest] = headlineOf(status, utcOffsetMs);
-  screen.line(
-    wrap(
-      `${screen.colors.bold(label(screen, shownMigration(status) ? 'migrating' : status.health))} ${first}`,
-      2,
-      0,
-    ),
-  );
+export function printHeadline(
+  screen: Screen,
+  status: Status,
+  utcOffsetMs: number,
+  maxMembers?: number,
+): void {
+  const [first, ...rest] = headlineOf(status, utcOffsetMs, maxMembers);
+  const isWarning = status.health === 'healthy' && leadOf(status) !== undefined;
+  const word = shownMigration(status) ? 'migrating' : isWarning ? 'warning' : status.health;
+  screen.line(wrap(`${screen.colors.bold(label(screen, word))} ${first}`, 2, 0));
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
@@ -126,29 +138,39 @@ function label({ colors }: Screen, severity: keyof typeof LABELS): string {
     healthy: colors.green,
     'at-risk': colors.yellow,
     down: colors.red,
+    warning: colors.yellow,
     advice: colors.cyan,
     migrating: colors.cyan,
   }[severity];
   return color(`${LABELS[severity]}:`);
 }
 
-function verdictOf({ colors }: Screen, { mode, served }: Status, group: GroupStatus): string {
-  const { name, forecast } = group;
+function verdictOf(
+  { colors }: Screen,
+  { mode, served }: Status,
+  group: GroupStatus,
+  forecast: string,
+): string {
+  const { name } = group;
   if (mode === 'cluster') return `${colors.bold(`${shardTitle(group)}:`)} ${forecast}`;
   return served === undefined ? `${colors.bold(`${name}:`)} ${forecast}` : forecast;
 }
 
-function printCause(screen: Screen, cause: Cause, title: string, showsAll: boolean): void {
-  const { severity, reason, advice, commands } = cause;
-  const most = showsAll ? Infinity : MOST_STEPS;
-  const text = [
-    `${label(screen, severity)} ${screen.colors.bold(title)}.`,
-    joinedSentences([reason, ...advice.slice(0, most)]),
-  ];
-  screen.line(wrap(text.filter((part) => part !== '').join(' '), 2, 0));
-  for (const command of commands.slice(0, most)) screen.line(screen.colors.dim(continued(command)));
-  const more = Math.max(0, advice.length - most) + Math.max(0, commands.length - most);
-  if (more > 0) screen.indented(`and ${more} more; --all shows them`, 4);
+function printCause(
+  screen: Screen,
+  paragraph: Paragraph,
+  severity: keyof typeof LABELS,
+  showsAll: boolean,
+): void {
+  const { cause, title, text, commands } = paragraph;
+  const { bold, dim } = screen.colors;
+  const start = title === null ? bold('Details:') : `${label(screen, severity)} ${bold(title)}.`;
+  screen.line(wrap(`${start} ${text}`.trimEnd(), 2, 0));
+  const shown = showsAll ? commands : commands.slice(0, MAX_COMMANDS);
+  for (const command of shown) screen.line(dim(continued(command)));
+  if (shown.length < commands.length)
+    screen.indented(`and ${commands.length - shown.length} more; --all shows them`, 4);
+  for (const fact of showsAll ? cause.evidence : []) screen.line(dim(`  ${wrap(describeFact(fact), 4, 2)}`));
 }
 
 /** Breaks a long command between its words, in the way that a shell joins again. */

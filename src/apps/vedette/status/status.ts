@@ -18,7 +18,9 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     else screen.json(access.reports === undefined ? model : { ...model, notes });
   } else if (absence !== undefined && model.members.length === 0) {
     screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
-    screen.line('Start the members with `vedette serve`. If other members are running, specify one of them.');
+    // Nothing shows what should run there, so the step names no program.
+    screen.line('Check the address, and start the member, sentinel or node if it has stopped.');
+    screen.line('If others are running, name one of those.');
   } else {
     printStatus(screen, model, utcOffsetOf(access), showsAll);
   }

@@ -11,7 +11,7 @@ import { counted } from '../../../operations/monitoring/format.js';
 import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import type { OrderWords } from '../serve/roster.js';
+import type { OrderWords } from '../serve/command-words.js';
 import {
   POLL_MS,
   shardsOf,

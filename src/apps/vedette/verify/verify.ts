@@ -6,7 +6,7 @@ import { counted } from '../../../operations/monitoring/format.js';
 import { namesIn, type Difference, type Progress } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import { orderLine, type OrderWords } from '../serve/roster.js';
+import { orderLine, type OrderWords } from '../serve/command-words.js';
 import { verifyAll, type ShardResult, type Verification } from './verification.js';
 
 const EXIT_STATUS = { consistent: 0, inconsistent: 1, incomplete: 2 } as const;

@@ -1,97 +1,83 @@
-/** Makes the model of a topology from the answers of its members. Pure. */
+/**
+ * Makes the model of a topology from the answers of its instances, in three steps: what was observed (`facts/`), what that means
+ * (`findings/`, `diagnoses/`, `causes/`), and what to do (`advice/`). Pure.
+ */
 import { counted, listed } from '../format.js';
 import type { Readings } from '../reading/reading.js';
-import { backupStatus } from './backup.js';
-import { clusterTopology } from './cluster-topology.js';
-import { causesIn } from './causes/causes.js';
+import { Shell } from './advice/shell.js';
+import { absentInstances } from './causes/absences.js';
+import { causesOf, rootsIn } from './causes/causes.js';
 import { outlookOf } from './causes/outlook.js';
-import { withFailingDisks } from './failing-disks.js';
-import { findingsFrom, observationsIn } from './findings/findings.js';
-import { Shell } from './findings/shell.js';
+import { clusterTopology } from './cluster-topology.js';
+import { consistencyOf } from './consistency.js';
+import { DIAGNOSES } from './diagnoses/diagnoses.js';
+import { COMMON_RULES, findingsFrom, MANUAL_RULES } from './findings/findings.js';
+import type { Observation, Scene } from './findings/rule.js';
 import { membersOf } from './members.js';
 import { migrationStatus } from './migration.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { ServedMembers } from './served-members.js';
-import { servedTopology } from './served-topology.js';
-import { withSilenceLimit } from './silence.js';
-import type { Finding, GroupStatus, Health, Status } from './status.js';
-import type { Topology } from './topology.js';
+import type { Cause, Finding, GroupStatus, Health, Status } from './status.js';
+import { hasAddress, type Topology } from './topology.js';
 import { judge } from './verdict.js';
-import { consistencyOf } from './consistency.js';
 
-/** @param cli the words that begin a command of vedette-cli for these members, with their options for TLS */
-export function assess(answers: Readings, cli: readonly string[]): Status {
-  const { mode, timeMs } = answers;
-  const seen = topologyOf(answers);
-  const readings = withFailingDisks(answers, servedIn(answers, seen));
-  const topology = readings === answers ? seen : topologyOf(readings);
-  const served = servedIn(readings, topology);
-  const judged = topology.groups.map((group) => ({
-    ...group,
-    ...judge(withSilenceLimit(group, served), timeMs),
-  }));
-  const shell = new Shell(cli, mode, readings.served, readings.logins);
-  const scene = { readings, topology, groups: judged, shell, served };
-  const observations = observationsIn(scene);
+/** @param cli the words that begin a command of vedette-cli for these instances, with their options for TLS */
+export function assess(readings: Readings, cli: readonly string[]): Status {
+  if (readings.group !== undefined) return readings.group.assess(readings, cli);
+  const topology = readings.mode === 'cluster' ? clusterTopology(readings) : sentinelTopology(readings);
+  const scene = sceneOf(readings, topology, new Shell(cli, readings));
+  const observations = [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES].flatMap((rule) => [...rule(scene)]);
+  const causes = causesOf(rootsIn(scene, observations, absentInstances(scene)), withNodeIds);
+  return statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
+}
+
+export function sceneOf(readings: Readings, topology: Topology, shell: Shell): Scene {
+  const groups = topology.groups.map((group) => ({ ...group, ...judge(group, readings.timeMs) }));
+  return { readings, topology, groups, shell };
+}
+
+export function statusOf(
+  { readings, topology, groups: judged }: Scene,
+  observations: readonly Observation[],
+  causes: readonly Cause[],
+  outlookAt: (health: Health) => string,
+): Status {
+  const { mode, timeMs } = readings;
   const findings = findingsFrom(observations);
-  const groups = judged.map(({ name, slotCount, master, replicas, limits, votes, verdict }) => ({
-    name,
-    slotCount,
-    master: master.address,
-    replicas: replicas.map(({ address }) => address),
-    isDurable: limits.membersOnly,
-    voters: votes,
-    forecast: served?.named(verdict.text) ?? verdict.text,
-    verdict,
-    consistency: consistencyOf({ master, replicas }, timeMs, (server) =>
-      slotCount === undefined || served === null ? server : served.nameOf(server),
-    ),
-  }));
+  const groups = judged.map(
+    ({ name, ownedSlots, isNamedShard, master, replicas, limits, votes, verdict }) => ({
+      name,
+      slotCount: isNamedShard === true ? ownedSlots : undefined,
+      master: master.address,
+      replicas: replicas.map(({ address }) => address),
+      isDurable: limits.membersOnly,
+      voters: votes,
+      forecast: verdict.text,
+      verdict,
+      consistency: consistencyOf({ master, replicas }, timeMs),
+    }),
+  );
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;
-  const summary = summaryOf(health, groups, findings);
-  const backup = backupStatus(readings.backups ?? [], timeMs);
-  const members = membersOf(topology);
-  const causes = causesIn(scene, observations);
-  const migration = migrationStatus(readings, judged);
-  const outlook =
-    migration !== undefined && health !== 'down' ? migration.text : outlookOf(scene, health, causes);
+  const migration = migrationStatus(judged);
   return {
     mode,
     timeMs,
     health,
-    summary,
-    members,
+    summary: summaryOf(health, groups, findings),
+    members: membersOf(topology),
     groups,
     findings,
     causes,
-    outlook,
-    served: served?.rows(members, readings.overloads),
-    backup,
+    outlook: migration !== undefined && health !== 'down' ? migration.text : outlookAt(health),
     migration,
   };
 }
 
-/** Returns a function that calls the members of `vedette serve` in a text by their names. */
-export function namerOf(readings: Readings): (text: string) => string {
-  const served = servedIn(readings, topologyOf(readings));
-  return (text) => served?.named(text) ?? text;
-}
-
-function topologyOf(readings: Readings): Topology {
-  if (readings.mode === 'cluster') return clusterTopology(readings);
-  const roster = readings.served?.roster?.();
-  // Without a member's report the name may have led to sentinels that were started by hand.
-  const hasSentinels = [...readings.byAddress.values()].some(
-    ({ kind, answer }) => kind === 'sentinel' && answer !== null,
+/** A node without an address is called by its id. */
+function withNodeIds(text: string): string {
+  return text.replace(/\b\w{8}:0\b/g, (address) =>
+    hasAddress({ address }) ? address : `node ${address.slice(0, 8)}`,
   );
-  return roster === undefined || (!roster.electsByItself && hasSentinels)
-    ? sentinelTopology(readings)
-    : servedTopology(readings, roster);
-}
-
-function servedIn({ served, mode }: Readings, topology: Topology): ServedMembers | null {
-  return served?.roster === undefined ? null : new ServedMembers(served.roster(), topology, mode);
 }
 
 function summaryOf(health: Health, groups: readonly GroupStatus[], findings: readonly Finding[]): string {
@@ -109,7 +95,7 @@ function summaryOf(health: Health, groups: readonly GroupStatus[], findings: rea
         return `A failover would not work now for ${masters}.`;
       return verdicts.some(({ risks }) => risks.length > 0)
         ? `A failover is not safe now for ${masters}.`
-        : `Could not check whether a failover would work for ${masters}.`;
+        : `It is unknown whether a failover would work for ${masters}.`;
     }
     case 'down':
       return affected.length === 0

@@ -7,7 +7,6 @@ import { listed } from '../format.js';
 import type { Answer, ClusterView, Readings } from '../reading/reading.js';
 import { CLUSTER_DEFAULTS } from './cluster-election.js';
 import { candidateOf } from './replica-facts.js';
-import { nameOfNode } from './served-members.js';
 import {
   answersById,
   commonest,
@@ -44,19 +43,15 @@ export function clusterTopology(readings: Readings): Topology {
   const masters = nodes.filter(({ id }) => ranges.has(id));
   const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
   masters.sort((a, b) => firstSlot(a) - firstSlot(b));
-  const roster = readings.served?.roster?.();
   const groups = masters.map((master) => {
     const [first, ...further] = ranges.get(master.id)!;
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
-    const name = roster?.members.find((member) => member.name === nameOfNode(roster, master))?.shard;
     return {
-      name: name ?? (further.length === 0 ? first : `${first}+${further.length}`),
-      slotCount: name === undefined ? undefined : slotCountIn([first, ...further]),
+      name: further.length === 0 ? first : `${first}+${further.length}`,
+      ownedSlots: slotCountIn([first, ...further]),
       ...shard(master, replicas, masters),
     };
   });
-  if (groups.some(({ slotCount }) => slotCount !== undefined))
-    groups.sort((a, b) => compareAddresses(a.name, b.name));
   const spares = nodes
     .filter(({ id, line }) => !ranges.has(id) && !ranges.has(line.masterId ?? ''))
     .map((server) => ({
@@ -216,7 +211,7 @@ function shard(master: Node, nodes: readonly Node[], masters: readonly Node[]): 
     outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
     electors: electsAlone ? 'servers' : 'masters',
     voters: electsAlone ? [master, ...replicas] : masters,
-    suspicion: 'most voters do not reach it',
+    suspicion: master.isSuspected ? 'most voters do not reach it' : null,
     takesMs: timeoutMs + failoverMs,
     takesAfterExitMs:
       failoverMs + (settingOf(deciding, 'cluster-down-when-refused') === 'yes' ? 0 : timeoutMs),

@@ -4,8 +4,10 @@ import { describeRefusal, type Ranking } from '../../../failover/replica-ranking
 import { numberIn } from '../reading/member-text.js';
 import { isSuspected } from '../reading/questions.js';
 import { counted, listed } from '../format.js';
+import { busLink } from './facts/links.js';
+import { replicaLogin } from './facts/logins.js';
 import type { GroupStatus, Verdict } from './status.js';
-import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+import { isVedette, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { wouldWin } from './trial-election.js';
 
 /** Something that this program could not find out. */
@@ -59,8 +61,11 @@ export function fileProblem(member: Peer, name = ''): string | null {
 }
 
 /** False if a node of a cluster reports that it has no link to the other one. */
-export function reaches({ answer }: Peer, other: Peer): boolean {
+export function reaches(node: Peer, other: Peer): boolean {
+  const { answer } = node;
   if (!answer?.cluster) return true;
+  // A stock node shows each attempt to connect as a link.
+  if (!isVedette(node) && busLink(node, other).value === false) return false;
   const line = answer.cluster.nodes.get(other.id);
   return line !== undefined && line.isConnected && !isSuspected(line);
 }
@@ -82,15 +87,7 @@ function canFollow(replica: Server, master: Server): boolean {
 
 /** False if the other server is known to refuse the `masteruser` or `masterauth` of the one. */
 export function canLogIn(replica: Server, master: Server): boolean {
-  const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
-  const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
-  if (user === null || password === null) return true;
-  if (!rights?.users || !own) {
-    const required = ['', 'default'].includes(user) ? settingOf(master, 'requirepass') : null;
-    return !required || required === password;
-  }
-  const known = rights.users.get(user || 'default');
-  return known !== undefined && (!known.needsPassword || known.passwordHashes.includes(own.masterauthHash));
+  return replicaLogin(replica, master).value !== false;
 }
 
 /** The replicas that would count as those of a new master. */

@@ -1,5 +1,6 @@
 /** The rows of the members. Pure. */
 import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { replicationLink } from './facts/links.js';
 import { progressIn } from './progress.js';
 import { lagOf } from './replica-facts.js';
 import type { MemberState, MemberStatus } from './status.js';
@@ -19,6 +20,9 @@ export function membersOf({
       ...[...replicas, ...outsiders].map((replica) => ({
         ...serverRow(replica, 'replica', name),
         ...lagOf(replica, master),
+        // It runs, although nobody reaches the address that it announces.
+        ...(!replica.isAlive &&
+          replicationLink(master, replica).value === true && { state: 'unreachable' as const }),
       })),
     ]),
     ...spares.map(({ server, role }) => serverRow(server, role, null)),

@@ -1,17 +1,9 @@
 /** A topology that is the target of a migration. Pure. */
-import type { Readings } from '../reading/reading.js';
 import type { Rule } from './findings/rule.js';
 import type { MigrationStatus } from './status.js';
 import type { Group } from './topology.js';
 
-export function migrationStatus({ served }: Readings, groups: readonly Group[]): MigrationStatus | undefined {
-  if (served?.roster?.().followsSource === true)
-    return {
-      phase: 'replicating',
-      source: null,
-      failure: null,
-      text: 'The group forms at the cutover, and serves no clients until then.',
-    };
+export function migrationStatus(groups: readonly Group[]): MigrationStatus | undefined {
   const infos = groups.map(({ master }) => master.info);
   const [phase, source, failure] = ['phase', 'source', 'failure'].map(
     (name) => infos.map((info) => info.get(`migration_${name}`)).find(Boolean) ?? null,
@@ -24,8 +16,8 @@ export function migrationStatus({ served }: Readings, groups: readonly Group[]):
   return { phase, source, failure, text };
 }
 
-export const failedMigration: Rule = function* ({ readings, groups }) {
-  const failure = migrationStatus(readings, groups)?.failure ?? null;
+export const failedMigration: Rule = function* ({ groups }) {
+  const failure = migrationStatus(groups)?.failure ?? null;
   if (failure === null) return;
   yield {
     code: 'failed-migration',

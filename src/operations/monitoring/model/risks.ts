@@ -1,13 +1,14 @@
 /** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
-import { formatDuration, listed } from '../format.js';
+import { enumerated, formatDuration } from '../format.js';
 import { numberIn } from '../reading/member-text.js';
 import { certificateEnds } from './certificates.js';
 import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election.js';
 import { blame, blameFaulty, type Blame } from './findings/rule.js';
-import { PASSWORD, type Shell, type Step } from './findings/shell.js';
+import { PASSWORD, type Shell } from './advice/shell.js';
+import { advice, inWords, type Step } from './advice/step.js';
 import { isGettingData } from './replica-facts.js';
 import type { FindingCode } from './status.js';
-import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+import { electsByItself, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { keyCount, lacksReplicas, replicasNeededBy, unfitnessOf } from './writes.js';
 
 export interface Risk {
@@ -98,8 +99,7 @@ function* risksAt(
   }
   const unfitness = unfitnessOf(winner, master, followers.length);
   if (unfitness !== null) {
-    const { text, fix } = unfitness;
-    const title = 'The successor would not serve as the master does';
+    const { title, text, fix } = unfitness;
     const unfit = replicas.filter(
       (each) => each !== winner && (isGettingData(each) || fileProblem(each) !== null),
     );
@@ -123,15 +123,15 @@ function* risksAt(
   if (users.length === 0) return;
   yield {
     code: 'passwords-differ',
-    title: 'Clients could not log in at the successor',
-    text: `${winner.address} refuses the login of the user ${listed(users)} with the password that the master accepts`,
+    title: "A replica lacks a user or password of the master's ACL",
+    text: `${winner.address} would refuse the login of ${enumerated(users)} after a failover, because replication does not copy users and passwords`,
     members,
     fix: (shell) =>
       users.map((user) =>
         user === 'default'
-          ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : PASSWORD)
-          : shell.inWords(
-              `Give ${winner.address} the user ${user} as the master has it.`,
+          ? equalPassword(winner, master, shell)
+          : inWords(
+              `Create the user ${user} at ${winner.address} as it is at the master.`,
               shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
             ),
       ),
@@ -139,6 +139,25 @@ function* risksAt(
       users.join() === 'default'
         ? [{ address: winner.address, codes: ['passwords-differ'], setting: 'requirepass' }]
         : [],
+  };
+}
+
+/** No command removes a password. */
+export function equalPassword(replica: Server, master: Server, shell: Shell): Step {
+  return settingOf(master, 'requirepass') === ''
+    ? advice('Give all servers the same requirepass, or none of them.')
+    : shell.set(replica, 'requirepass', PASSWORD);
+}
+
+/** The voters turn against a master that takes writes, but cannot replace it. */
+export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
+  if (electors !== 'sentinels' || !master.isSuspected || electsByItself(master)) return;
+  yield {
+    code: 'disagreement',
+    title: 'Most sentinels consider a running master down',
+    text: `most sentinels consider ${master.address} down although it is running, so clients that check this, such as redis-py, avoid it`,
+    members: [master],
+    fix: () => [],
   };
 }
 

@@ -36,7 +36,9 @@ interface Leader {
 
 export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Election {
   const { name, voters, replicas } = group;
-  const standing = voters
+  // A sentinel that monitors another server would not notice the loss of this master.
+  const watching = voters.filter((voter) => !monitorsOtherServer(voter, group));
+  const standing = (watching.some((voter) => viewOf(voter, name)) ? watching : voters)
     .flatMap((sentinel) => {
       const view = viewOf(sentinel, name);
       return view === undefined ? [] : [leaderOf(sentinel, view, group, lost)];
@@ -87,7 +89,8 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
 function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: ReadonlySet<Peer>): Leader {
   const { name, voters, replicas, limits } = group;
   const reached = new Set(view.sentinels.filter(isReached).map((fields) => fields.get('runid')));
-  const isVoting = (voter: Peer): boolean => !lost.has(voter) && whyNoVote(voter, name) === null;
+  const isVoting = (voter: Peer): boolean =>
+    !lost.has(voter) && whyNoVote(voter, name) === null && !monitorsOtherServer(voter, group);
   const supporters = isVoting(sentinel)
     ? voters.filter(
         (voter) =>
@@ -139,6 +142,11 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
   };
 }
 
+export function monitorsOtherServer(sentinel: Peer, { name, master, replicas }: Group): boolean {
+  const view = viewOf(sentinel, name);
+  return view?.master !== master.address && replicas.some(({ address }) => address === view?.master);
+}
+
 /** Sentinels ask each other about an address, so one that knows the master only by a loopback address does not answer for it. */
 function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   const own = viewOf(voter, name)?.fields;
@@ -155,6 +163,8 @@ function findsMaster({ facts, info }: Candidate): boolean {
 /** As {@link orderCheck}, for the sentinel's present connection, which may have logged in before the password changed. */
 function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
   const check = orderCheck(sentinel, name, replica);
+  // A stock sentinel does not show its `rename-command`, so it may know the new name.
+  if (check?.code === 'unknown-command' && !isVedette(sentinel)) return null;
   const fields = viewOf(sentinel, name)?.replicas.find((each) => addressIn(each) === replica.address);
   const hasOldLogin = check?.code === 'login-refused' && fields !== undefined && isReached(fields);
   return hasOldLogin ? checkByServer(sentinel, replica) : check;
@@ -184,6 +194,7 @@ export function whyNoVote(sentinel: Peer, name: string): string | null {
   const view = viewOf(sentinel, name);
   if (view === undefined) return 'does not monitor this master';
   if (sentinel.answer.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
+  if (sentinel.answer.checks.userWithoutVote !== undefined) return 'refuses requests for its vote';
   if (fileCheck(sentinel, name) !== null) return fileProblem(sentinel, name);
   // A release without CKFAILOVER does not count itself in CKQUORUM if it cannot save.
   const usable = view.sentinels.filter((fields) => !fields.get('flags')?.includes('s_down')).length + 1;

@@ -5,6 +5,7 @@ import type { Answer, Readings, SentinelView } from '../reading/reading.js';
 import { candidateOf } from './replica-facts.js';
 import {
   flagsOf,
+  isHeardButUnreachable,
   isLocalReplica,
   isPingRefused,
   isReached,
@@ -100,7 +101,9 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
       isAlive:
         answer !== null ||
         isSignOfLife(reading?.problem) ||
-        (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
+        (!isReplaced &&
+          (isVouchedFor(known, reading?.problem ?? null) ||
+            known.some(({ fields }) => isHeardButUnreachable(fields)))),
       isSuspected: isSuspectedByMost(known),
       lastHeardMs: lastHeardIn(known, clockShiftMs),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
@@ -136,7 +139,12 @@ function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number
 }
 
 function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
-  const suspicions = opinions.filter(({ fields }) => flagsOf(fields).includes('s_down'));
+  // A sentinel also marks a master as down that answers as a replica.
+  const isMisplaced = (fields: Fields): boolean =>
+    flagsOf(fields).includes('master') && fields.get('role-reported') === 'slave';
+  const suspicions = opinions.filter(
+    ({ fields }) => flagsOf(fields).includes('s_down') && !isMisplaced(fields),
+  );
   return suspicions.length >= majorityOf(opinions.length);
 }
 
@@ -149,22 +157,27 @@ function groupOf(
   const epochOf = ({ view }: Watcher): number => numberIn(view.fields, 'config-epoch') ?? 0;
   const latestEpoch = maxOf(watchers.map(epochOf));
   const latest = watchers.filter((watcher) => epochOf(watcher) === latestEpoch);
-  const masterAddress = commonest(latest.map(({ view }) => view.master))!;
+  const named = latest.map(({ view }) => view.master);
+  const isReplica = (address: string): boolean =>
+    readings.byAddress.get(address)?.answer?.info.get('role') === 'slave';
+  const masterAddress = commonest(named.filter((address) => !isReplica(address))) ?? commonest(named)!;
   const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
   const listed = watchers.flatMap(({ view }) => view.replicas);
   const isAlias = (fields: Fields): boolean =>
     isLocalReplica(fields) &&
     listed.some((each) => each.get('runid') === fields.get('runid') && addressIn(each) !== addressIn(fields));
+  const isAliasOf = (fields: Fields, address: string): boolean =>
+    fields.get('runid') === readings.byAddress.get(address)?.answer?.id;
   for (const { sentinel, view } of watchers) {
     for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
       const opinion = { fields, atMs: sentinel.answer!.atMs };
       opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
     }
   }
-  // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
+  // Sentinels do not list a replica with `replica-announced no`, nor any while the master refuses them.
   const hidden = [
     ...listedReplicas(readings.byAddress.get(masterAddress)?.lastAnswer?.info ?? new Map()).keys(),
-  ].filter((address) => readings.byAddress.get(address)?.answer?.info.get('replica_announced') === '0');
+  ].filter((address) => isReplica(address) && !listed.some((each) => isAliasOf(each, address)));
   for (const address of hidden) if (!opinions.has(address)) opinions.set(address, []);
   const servers = [...opinions].map(([address, known]) => serverOf(readings, address, known));
   const master = servers[0];
@@ -194,6 +207,7 @@ function groupOf(
     0,
   );
   const isDurable = servers.some(({ info }) => info.has('durable_state'));
+  // A master that only refuses the sentinels still serves its clients.
   const isLoginRefused = watchers.some(({ view }) => isPingRefused(view.fields));
   const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
   return {
@@ -211,10 +225,14 @@ function groupOf(
     },
     electors: 'sentinels',
     voters,
-    outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
+    outage: null,
     suspicion: isLoginRefused
-      ? 'it refuses the PING of the sentinels, so they consider it down'
-      : 'most voters do not reach it',
+      ? null
+      : master.isSuspected
+        ? 'most voters do not reach it'
+        : isAgreedDown
+          ? 'the sentinels agree that it is down'
+          : null,
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
   };

@@ -1,11 +1,11 @@
 /** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
 import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
-import { numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import type { Peer } from './topology.js';
 
 /** A member that has left a PING without a valid reply for so long will be suspected, however long the timeout is. */
-const OVERDUE_PING_MS = 3000;
+export const OVERDUE_PING_MS = 3000;
 /** Sentinels send PING at least once a second. */
 const TWO_PINGS_MS = 2000;
 
@@ -14,6 +14,14 @@ export const SUSPECTS_MASTER = 'considers the master down';
 
 export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
   return answer?.masters.find((view) => view.name === name);
+}
+
+/** The fields that a sentinel has for the instance at this address; undefined if it does not know it. */
+export function fieldsFor(
+  { fields, replicas, sentinels }: SentinelView,
+  address: string,
+): Fields | undefined {
+  return [fields, ...replicas, ...sentinels].find((each) => addressIn(each) === address);
 }
 
 export function flagsOf(fields: Fields): string[] {
@@ -35,4 +43,10 @@ export function isPingRefused(fields: Fields, forMs?: number): boolean {
   const ageOf = (name: string): number => numberIn(fields, name) ?? NaN;
   const refusedMs = ageOf('last-ok-ping-reply') - ageOf('last-ping-reply');
   return refusedMs > (forMs ?? Math.min(ageOf('down-after-milliseconds'), TWO_PINGS_MS));
+}
+
+/** Another sentinel still announces itself, although it has not replied at its announced address for longer. */
+export function isHeardButUnreachable(fields: Fields): boolean {
+  const helloMs = numberIn(fields, 'last-hello-message') ?? Infinity;
+  return helloMs < OVERDUE_PING_MS && (numberIn(fields, 'last-ping-reply') ?? 0) > helloMs + OVERDUE_PING_MS;
 }

@@ -4,6 +4,9 @@
  */
 import type { VoterState, Wait } from '../../../failover/durable/wait.js';
 import { counted } from '../format.js';
+import type { Action } from './advice/step.js';
+import type { Fact } from './facts/fact.js';
+import type { OverloadReport } from './overload.js';
 
 /** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
@@ -108,6 +111,8 @@ export interface ServedMemberStatus {
     MemberState | 'overloaded' | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
   readonly progress: string | null;
   readonly wait: WaitStatus | null;
+  /** Present while the clients of its server wait. */
+  readonly overload?: OverloadReport;
   /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
   /** Those of its server and of that port. */
@@ -153,6 +158,8 @@ export interface Verdict {
   readonly health: Health;
   /** The whole verdict in sentences. */
   readonly text: string;
+  /** The master's own reply, whatever the voters think of it. */
+  readonly acceptsWrites: Fact;
   /** Why the master does not serve now; null if it does. */
   readonly outage: string | null;
   /** Why no replica would take over; null if one would. */
@@ -181,7 +188,10 @@ export const FINDING_CODES = [
   'master-down',
   'uncovered-slots',
   'data-differ',
+  'wrong-master',
   'copied-sentinel-file',
+  'copied-node-file',
+  'split-sentinels',
   'no-quorum',
   'no-replica',
   'no-successor',
@@ -211,6 +221,7 @@ export const FINDING_CODES = [
   'small-disk',
   'small-backlog',
   'settings-differ',
+  'low-quorum',
   'even-voters',
   'one-host',
   'shared-machine',
@@ -247,8 +258,12 @@ export interface Cause {
   readonly sinceMs: number | null;
   readonly members: readonly string[];
   readonly reason: string;
+  /** The observations from which it was inferred. Empty if the reason is itself the observation. */
+  readonly evidence: readonly Fact[];
   /** The steps that have no command, as sentences. */
   readonly advice: readonly string[];
   /** Shell commands that can be pasted as they are. */
   readonly commands: readonly string[];
+  /** The commands, and the advice to start or stop processes, as data. */
+  readonly actions: readonly Action[];
 }

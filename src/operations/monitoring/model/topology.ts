@@ -39,8 +39,10 @@ export interface Candidate extends Server {
 
 export interface Group {
   readonly name: string;
-  /** Only for a shard that is not named after its slots. */
-  readonly slotCount?: number;
+  /** Only in a cluster. */
+  readonly ownedSlots?: number;
+  /** The name is that of a shard of `--shards`, and not a range of slots. */
+  readonly isNamedShard?: boolean;
   readonly master: Server;
   readonly replicas: readonly Candidate[];
   readonly limits: EligibilityLimits;
@@ -51,8 +53,8 @@ export interface Group {
   readonly witnesses?: readonly Peer[];
   /** A reason outside of the master itself why it does not serve. */
   readonly outage: string | null;
-  /** The cause in words, if the master runs and is suspected. */
-  readonly suspicion: string;
+  /** Why the voters turn against a master that runs; null if they do not. */
+  readonly suspicion: string | null;
   readonly takesMs: number;
   readonly takesAfterExitMs: number;
   /** Only where a busy server has more time than a silent machine. */
@@ -129,4 +131,9 @@ export function electsByItself(server: Server): boolean {
     server.info.has('durable_state') &&
     (numberSetting(server, 'durable-election-timeout') ?? 0) > 0
   );
+}
+
+/** A node of a cluster whose address the others have dropped is shown as the start of its id, with the port 0. */
+export function hasAddress({ address }: Pick<Peer, 'address'>): boolean {
+  return !/^[0-9a-f]{8}:0$/.test(address);
 }

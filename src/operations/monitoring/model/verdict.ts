@@ -7,18 +7,23 @@
 import { counted, formatBytes, formatDuration, listed } from '../format.js';
 import { clusterElection } from './cluster-election.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
+import { acceptsWrites } from './facts/fact.js';
 import { blame, blameFaulty } from './findings/rule.js';
 import { lagOf } from './replica-facts.js';
-import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
+import { doubtsAboutSuccessor, expiredCertificates, risksOf, wrongSuspicion, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
-import { servedElection } from './served-election.js';
+import { serverElection } from './server-election.js';
 import type { Verdict } from './status.js';
 import { electsByItself, LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
-import { doubtAboutWrites, outageOf } from './writes.js';
+import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './writes.js';
 
 /** A verdict, with the parts from which findings are made. */
 export interface Judgement {
   readonly verdict: Verdict;
+  /** The cause of the verdict's outage as a sentence. */
+  readonly outageTitle: string | null;
+  /** The master is gone, and no replica has taken over in the time that this needs. */
+  readonly isOverdue: boolean;
   readonly votes: Election['votes'];
   /** The part of the obstacle that is not about votes. */
   readonly replicaObstacle: string | null;
@@ -30,25 +35,34 @@ interface HostLoss extends Pick<Election, 'winners' | 'doubts'> {
   readonly risk: Risk | null;
 }
 
+/** A failover is overdue after twice its estimated time and this margin, which covers a split vote. */
+const OVERDUE_MARGIN_MS = 10_000;
+
 const ELECTIONS: Readonly<Record<Group['electors'], Elect>> = {
   sentinels: sentinelElection,
   masters: clusterElection,
-  servers: servedElection,
+  servers: serverElection,
 };
 
 export function judge(group: Group, timeMs: number): Judgement {
-  const outage = outageOf(group);
   const election = ELECTIONS[group.electors](group, new Set());
   const { votes, refused } = election;
   const replicaObstacle = replicaObstacleIn(election);
   const obstacle = voteObstacleIn(election, group) ?? replicaObstacle;
+  const cause = causeOfOutage(group, obstacle);
+  const outage = cause?.text ?? null;
+  const { isAlive, lastHeardMs } = group.master;
+  const isOverdue = !isAlive && timeMs - (lastHeardMs ?? timeMs) > 2 * group.takesMs + OVERDUE_MARGIN_MS;
   const winners = obstacle === null ? election.winners : [];
   const ownRisks =
     obstacle === null
       ? [...risksOf(election, group), ...expiredCertificates([group.master, ...winners], timeMs)]
       : [];
   const hostLoss = outage === null && obstacle === null ? hostLossOf(group) : null;
-  const risks = ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks;
+  const risks = [
+    ...(outage === null ? wrongSuspicion(group) : []),
+    ...(ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks),
+  ];
   const doubts = [
     ...(outage === null ? [doubtAboutWrites(group.master) ?? []].flat() : []),
     ...election.doubts,
@@ -59,6 +73,7 @@ export function judge(group: Group, timeMs: number): Judgement {
   const [best, ...rivals] = winners;
   const facts: Omit<Verdict, 'text'> = {
     health: outage !== null ? 'down' : isProven ? 'healthy' : 'at-risk',
+    acceptsWrites: acceptsWrites(group.master),
     outage,
     obstacle,
     refused,
@@ -73,7 +88,12 @@ export function judge(group: Group, timeMs: number): Judgement {
   };
   const tellsLoss = !risks.some(({ code }) => code === 'broken-replication');
   return {
-    verdict: { ...facts, text: textOf(facts, group, tellsLoss, resultOf(election, outage !== null)) },
+    verdict: {
+      ...facts,
+      text: textOf(facts, group, { tellsLoss, isOverdue, result: resultOf(election, outage !== null) }),
+    },
+    outageTitle: cause?.title ?? null,
+    isOverdue,
     votes,
     replicaObstacle,
     risks,
@@ -81,9 +101,22 @@ export function judge(group: Group, timeMs: number): Judgement {
   };
 }
 
+/** Sentinels that suspect a working master and cannot replace it do not stop its writes. With its own timer a group decides who leads. */
+function causeOfOutage(group: Group, obstacle: string | null): Outage | null {
+  const { master, suspicion, electors } = group;
+  const own = outageOf(group);
+  const isPowerless = electors === 'sentinels' && (obstacle !== null || electsByItself(master));
+  if (suspicion === null || isPowerless || !master.isAlive || (own !== null && master.answer === null))
+    return own;
+  return own !== null && refusesPing(master)
+    ? own
+    : { title: 'The voters consider a running master down', text: suspicion };
+}
+
 /** Among servers each candidate counts its own votes. */
 function voteObstacleIn({ votes: { working, needed } }: Election, { electors }: Group): string | null {
-  const voters = counted(working, electors === 'sentinels' ? 'sentinel' : 'master');
+  const noun = electors === 'sentinels' ? 'sentinel' : 'master';
+  const voters = working === 0 ? `no ${noun}` : `only ${counted(working, noun)}`;
   return electors !== 'servers' && working < needed
     ? `${voters} would vote, and a failover needs ${needed}`
     : null;
@@ -133,17 +166,23 @@ function hostLossOf(group: Group): HostLoss | null {
   return { winners, doubts, risk };
 }
 
-function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, result: string): string {
+function textOf(
+  facts: Omit<Verdict, 'text'>,
+  group: Group,
+  { tellsLoss, isOverdue, result }: { tellsLoss: boolean; isOverdue: boolean; result: string },
+): string {
   const { outage, obstacle, successor, rivals, risks, unchecked, successorsWithoutHost } = facts;
   const { master, takesMs, takesAfterExitMs, takesIfBusyMs } = group;
   const sentences = [
-    outage === null ? `If ${master.address} died now,` : `${master.address} is down: ${outage}.`,
+    outage === null
+      ? `If ${master.address} died now,`
+      : `${master.address} ${master.isAlive ? 'does not serve' : 'is down'}: ${outage}.`,
   ];
   const who = rivals.length === 0 ? successor : `${successor} (or ${listed(rivals)})`;
   if (successor === null) {
     sentences.push(`${result}: ${obstacle}.`);
   } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
-    sentences.push(`${who} is expected to take over.`);
+    sentences.push(isOverdue ? `${who} should have taken over by now.` : `${who} is expected to take over.`);
   } else {
     const later =
       takesIfBusyMs === undefined ? '' : `, ${formatDuration(takesIfBusyMs)} if only its server hangs`;
@@ -157,7 +196,7 @@ function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, 
     if (tellsLoss) sentences.push(facts.loss!);
   }
   if (risks.length > 0) sentences.push(`But ${risks[0]}.`);
-  if (unchecked.length > 0) sentences.push(`Could not check ${unchecked.join(', and ')}.`);
+  if (unchecked.length > 0) sentences.push(`It is unknown ${unchecked.join(', and ')}.`);
   return sentences.join(' ');
 }
 
@@ -166,8 +205,8 @@ function lossAt(best: Candidate, { master, limits }: Group): string {
   if (best.facts.dataGeneration === 0) return 'All data would be lost.';
   if (best.isLinked === false) {
     const downMs = best.facts.masterLinkDownMs;
-    const since = downMs > 0 ? `for ${formatDuration(downMs)}` : 'now';
-    return `Its link is down ${since}, and all writes since it broke would be lost.`;
+    const since = downMs > 0 ? `has been down for ${formatDuration(downMs)}` : 'is down';
+    return `Its link ${since}, and all writes since it broke would be lost.`;
   }
   const { lagBytes } = lagOf(best, master);
   const amount = lagBytes === null ? '' : ` (now ${formatBytes(lagBytes)})`;

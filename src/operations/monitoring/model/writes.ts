@@ -1,58 +1,95 @@
 /** Whether a master takes writes now, and whether a replica would as the master. Pure. */
-import { formatBytes } from '../format.js';
+import { counted, formatBytes } from '../format.js';
 import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../reading/member-text.js';
 import type { Doubt } from './election.js';
-import { electsByItself, numberSetting, settingOf, type Group, type Server } from './topology.js';
+import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
-const TOO_FEW_REPLICAS = 'it has too few replicas to accept writes';
-const DISK_FAILS = 'it refuses writes, because its disk is failing';
-const OUT_OF_MEMORY = 'it refuses writes, because it is out of memory (OOM)';
+/** Why a master takes no writes. */
+export interface Outage {
+  /** The cause as a sentence. */
+  readonly title: string;
+  /** A clause about the master. */
+  readonly text: string;
+}
+
+const TOO_FEW_REPLICAS: Outage = {
+  title: 'A master has too few replicas to accept writes',
+  text: 'it has too few replicas to accept writes',
+};
+const DISK_FAILS: Outage = {
+  title: 'A master cannot write to its disk (MISCONF)',
+  text: 'it refuses writes, because its disk is failing',
+};
 /** An idle server uses this much, so less is no cause. */
 const LEAST_HOG_BYTES = 1024 * 1024;
+/** The advised limit gives the operator time, and is likely to fit the machine. A small one needs room for the backlog too. */
+const MEMORY_GROWTH = 1.25;
+const SPARE_BYTES = 2 * 1024 * 1024;
 /** By the code of the reply to a write. */
-const CAUSES: ReadonlyMap<string, string> = new Map([
+const CAUSES: ReadonlyMap<string, Outage> = new Map([
   ['MISCONF', DISK_FAILS],
   ['NOREPLICAS', TOO_FEW_REPLICAS],
   ['NOTLEADING', TOO_FEW_REPLICAS],
-  ['CLUSTERDOWN', 'it replies CLUSTERDOWN'],
-  ['TIMEOUT', 'its writes are paused, as after CLIENT PAUSE'],
+  ['CLUSTERDOWN', { title: 'A master replies CLUSTERDOWN', text: 'it replies CLUSTERDOWN' }],
+  [
+    'TIMEOUT',
+    {
+      title: 'A master does not reply to writes',
+      text: 'it answers reads but no write, as after CLIENT PAUSE',
+    },
+  ],
 ]);
 
-/** Why the master does not take writes now. */
-export function outageOf({ master, replicas, outage, suspicion }: Group): string | null {
+/** Why the master does not take writes now, by its own replies. What the voters think of it is no such evidence. */
+export function outageOf({ master, replicas, outage }: Group): Outage | null {
   const { info, problem, answer } = master;
-  if (!master.isAlive) return problem?.text ?? 'it does not answer';
-  if (problem?.kind === 'busy' || problem?.kind === 'full') return problem.text;
-  if (answer === null && problem?.kind === 'unexpected') return `it replies "${problem.text}"`;
-  if (info.get('role') === 'slave') return 'it acts as a replica';
-  if (info.get('loading') === '1') return 'it is loading its data';
+  const because = (text: string, title = 'A master accepts no writes'): Outage => ({ title, text });
+  if (!master.isAlive) return because(problem?.text ?? 'it does not answer', 'A master does not answer');
+  if (problem?.kind === 'busy' || problem?.kind === 'full') return because(problem.text);
+  if (problem?.denial === 'protected-mode') return because('it refuses remote clients in protected mode');
+  if (answer === null && problem?.kind === 'unexpected') return because(`it replies "${problem.text}"`);
+  if (info.get('role') === 'slave') return because('it acts as a replica', 'The named master is a replica');
+  if (info.get('loading') === '1') return because('it is loading its data', 'A master is loading its data');
   if (replicas.some((replica) => replica.info.get('empty_master') === 'refused'))
-    return 'it has come back empty';
+    return because('it has come back empty', 'A master has restarted without its data');
   if (hasFailedDisk(master)) return DISK_FAILS;
-  // With its own timer a group decides who leads, whatever the sentinels think.
-  const needsVoters = !electsByItself(master);
-  if (needsVoters && master.isSuspected && !refusesPing(master)) return suspicion;
   if (demandsTooManyReplicas(master, replicas))
-    return `${TOO_FEW_REPLICAS}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`;
-  if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
+    return because(
+      `${TOO_FEW_REPLICAS.text}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`,
+      'The setting min-replicas-to-write exceeds the number of replicas',
+    );
+  if (lacksReplicas(master))
+    return replicasToWrite(master) > 0 && !info.has('durable_state')
+      ? { ...TOO_FEW_REPLICAS, title: 'A master has too few replicas for min-replicas-to-write' }
+      : TOO_FEW_REPLICAS;
   const write = answer?.write ?? null;
   if (write !== null && write.code !== 'QUEUED' && write.code !== 'MIGRATING')
     return write.code === 'OOM'
       ? memoryOutage(master)
-      : (CAUSES.get(write.code) ?? `it replies "${write.text}"`);
+      : (CAUSES.get(write.code) ?? because(`it replies "${write.text}"`));
   if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
-  if (write === null && answer?.checks.rights?.hasWriter === false) return 'none of its users may write';
-  if (!takesClients(master)) return 'it refuses new clients, because it has reached maxclients';
-  if (!needsVoters) return null;
-  return master.isSuspected ? suspicion : outage;
+  if (write === null && answer?.checks.rights?.hasWriter === false)
+    return because('none of its users may write', 'No ACL user may write at a master');
+  if (!takesClients(master)) return because('it refuses new clients, because it has reached maxclients');
+  return outage === null ? null : because(outage, 'A master replies CLUSTERDOWN');
 }
 
-function memoryOutage(master: Server): string {
+function memoryOutage(master: Server): Outage {
   const limit = formatBytes(numberIn(master.info, 'maxmemory') ?? 0);
   const hog = memoryHogOf(master);
-  if (hog === null) return OUT_OF_MEMORY;
-  return `${OUT_OF_MEMORY}: ${HOGS[hog].text} most of its maxmemory of ${limit}`;
+  const detail = hog === null ? '' : `: ${HOGS[hog].text} most of its maxmemory of ${limit}`;
+  const isAtLimit = master.answer?.write?.text.includes('maxmemory') ?? true;
+  return {
+    title: isAtLimit ? 'A master has reached maxmemory' : 'A master is out of memory',
+    text: `it refuses writes, because it is out of memory (OOM)${detail}`,
+  };
+}
+
+/** A limit with room for more than the server's present data. It is above the present limit. */
+export function raisedLimitBytes({ info }: Server): number {
+  const neededBytes = Math.max(numberIn(info, 'maxmemory') ?? 0, numberIn(info, 'used_memory') ?? 0);
+  return Math.ceil(neededBytes * MEMORY_GROWTH) + SPARE_BYTES;
 }
 
 const HOGS = {
@@ -82,36 +119,48 @@ export function doubtAboutWrites(master: Server): Doubt | null {
 
 /** A reason against writes, with the setting that removes it. */
 export interface Unfitness {
+  readonly title: string;
   readonly text: string;
   readonly fix: readonly [setting: string, value: string | number] | null;
 }
 
 /** Why a replica would refuse writes or drop keys as the master. @param followers the replicas that it would have */
 export function unfitnessOf(replica: Server, master: Server, followers: number): Unfitness | null {
-  const refusal = (cause: string, fix: Unfitness['fix'] = null): Unfitness => ({
+  const refusal = (subject: string, cause: string, fix: Unfitness['fix'] = null): Unfitness => ({
+    title: `${subject} would stop the writes after a failover`,
     text: `${replica.address} would refuse writes, because ${cause}`,
     fix,
   });
+  const following = `${followers === 0 ? 'no replica' : `only ${counted(followers, 'replica')}`} would follow it`;
   const acknowledgements = acknowledgementsAt(replica);
   if (followers < acknowledgements)
-    return refusal(`min-replicas-to-acknowledge is ${acknowledgements} and ${followers} would follow it`);
+    return refusal(
+      'A lack of replicas',
+      `min-replicas-to-acknowledge is ${acknowledgements}, and ${following}`,
+    );
   const needed = replicasToWrite(replica);
   if (followers < needed)
-    return refusal(`min-replicas-to-write is ${needed} and ${followers} would follow it`, [
-      'min-replicas-to-write',
-      followers,
-    ]);
-  if (hasFailedDisk(replica)) return refusal('its disk is failing');
-  if (replica.answer?.checks.rights?.hasWriter === false) return refusal('none of its users may write');
-  if (!takesClients(replica)) return refusal('it has reached maxclients');
+    return refusal(
+      'The setting min-replicas-to-write',
+      `min-replicas-to-write is ${needed}, and ${following}`,
+      ['min-replicas-to-write', followers],
+    );
+  if (hasFailedDisk(replica)) return refusal('A failing disk', 'its disk is failing');
+  if (replica.answer?.checks.rights?.hasWriter === false)
+    return refusal('A missing ACL permission', 'none of its users may write');
+  if (!takesClients(replica)) return refusal('The setting maxclients', 'it has reached maxclients');
   const [limit, usual] = [replica, master].map(({ info }) => numberIn(info, 'maxmemory') ?? 0);
   // A replica ignores its limit. With the master's limit it is a little above it whenever the master evicts.
   if (!isFull(replica) || (canEvict(replica) && usual !== 0 && limit >= usual)) return null;
   const cause = `its data exceed its maxmemory of ${formatBytes(limit)}`;
-  const fix = ['maxmemory', usual > limit ? usual : 0] as const;
+  const fix = ['maxmemory', Math.max(usual, raisedLimitBytes(replica))] as const;
   return canEvict(replica)
-    ? { text: `${replica.address} would evict keys, because ${cause}`, fix }
-    : refusal(cause, fix);
+    ? {
+        title: 'The setting maxmemory would evict keys after a failover',
+        text: `${replica.address} would evict keys, because ${cause}`,
+        fix,
+      }
+    : refusal('The setting maxmemory', cause, fix);
 }
 
 /** In these states a server replies to the PING of sentinels with an error, whatever their password is. */

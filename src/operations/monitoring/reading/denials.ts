@@ -28,8 +28,10 @@ export class Denials {
 
   note(name: string, reply: Reply | Error): void {
     if (!(reply instanceof ReplyError) || reply.code !== 'NOPERM') return;
-    // No verdict needs the slow log, so a user may lack that right for good.
-    const backoffMs = name.startsWith('SLOWLOG') ? 2 * (this.byName.get(name)?.lastsMs ?? 0) : 0;
+    // No verdict needs these, so a user may lack their permissions for good.
+    const backoffMs = /^(SLOWLOG|ACL LOG|SENTINEL CONFIG)/.test(name)
+      ? 2 * (this.byName.get(name)?.lastsMs ?? 0)
+      : 0;
     const lastsMs = Math.max(DENIAL_LASTS_MS, backoffMs);
     this.byName.set(name, { reply, lastsMs, untilMs: this.clock.monotonicMs() + lastsMs });
   }

@@ -5,7 +5,7 @@ import { ClientError, reasonOf } from '../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import { Denials } from './denials.js';
 import { numberIn, partsOf, printable, type Fields } from './member-text.js';
@@ -30,7 +30,13 @@ export interface ProbeOptions {
   readonly onDisconnect: () => void;
 }
 
-const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED']);
+const DENIALS = new Map<string, Problem['denial']>([
+  ['NOAUTH', 'password'],
+  ['WRONGPASS', 'password'],
+  ['NOPERM', 'permission'],
+  ['DENIED', 'protected-mode'],
+]);
+const UNKNOWN_COMMAND = /^ERR unknown command/;
 const FULL = /^ERR max number of clients/;
 /** Over a shorter time one command would look like a high rate. */
 const SHORTEST_RATE_MS = 150;
@@ -124,6 +130,10 @@ export class Probe {
         ...facts,
         ...tried,
         atMs,
+        syncRejectedAtMs:
+          facts.rejectedSyncs > (earlier?.rejectedSyncs ?? Infinity)
+            ? atMs
+            : (earlier?.syncRejectedAtMs ?? null),
         streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
         applicationCommandsPerSecond: commandRate(facts.info, atMs, earlier),
       };
@@ -179,7 +189,8 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnecte
   const text = printable(reasonOf(error));
   // A server that refuses a connection replies before it is asked.
   const replyCode = error instanceof ReplyError ? error.code : text.split(' ')[0];
-  if (DENIALS.has(replyCode)) return { kind: 'denied', text, sinceMs };
+  const denial = UNKNOWN_COMMAND.test(text) ? 'unknown-command' : DENIALS.get(replyCode);
+  if (denial !== undefined) return { kind: 'denied', denial, text, sinceMs };
   if (FULL.test(text))
     return { kind: 'full', text: 'it refuses new clients, because it has reached maxclients', sinceMs };
   if (replyCode === 'BUSY') return { kind: 'busy', text: 'it is busy with a script or function', sinceMs };
@@ -188,6 +199,7 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnecte
     return {
       kind: 'refused',
       text: isSystemError(error) ? printable(systemErrorText(error)) : text,
+      isDropped: ['ECONNRESET', 'EPIPE'].includes(codeOf(error)),
       sinceMs,
     };
   }
@@ -195,6 +207,7 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnecte
     const isReached = !wasConnected && !error.message.startsWith('No connection');
     return { kind: 'silent', text: `no reply in ${timeoutMs} ms`, isReached, sinceMs };
   }
-  if (error.code === 'CLOSED') return { kind: 'refused', text: 'it closes the connection', sinceMs };
+  if (error.code === 'CLOSED')
+    return { kind: 'refused', text: 'it closes the connection', isDropped: true, sinceMs };
   return { kind: 'unexpected', text, sinceMs };
 }

@@ -2,6 +2,7 @@
 import { formatAddress } from '../../../client/address.js';
 import { parseNodeLine, type NodeView } from '../../../client/cluster-nodes.js';
 import { ClientError } from '../../../client/errors.js';
+import { fieldsOfValue } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import {
   addressIn,
@@ -19,7 +20,7 @@ export type Ask = (...args: readonly string[]) => Promise<Reply>;
 
 export type Facts = Omit<
   Answer,
-  'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'write' | 'checks'
+  'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'syncRejectedAtMs' | 'write' | 'checks'
 >;
 
 /** CONFIG GET shows some of them only when it gets their whole names. */
@@ -40,7 +41,8 @@ const SETTINGS = [
     'cluster-down-when-refused',
     'cluster-preferred-zone',
   ],
-  ...['cluster-replica-validity-factor', 'cluster-require-full-coverage'],
+  ...['cluster-replica-validity-factor', 'cluster-require-full-coverage', 'cluster-announce-bus-port'],
+  ...['tls-port', 'tls-replication', 'tls-cluster'],
 ];
 
 /** The fields of CLUSTER INFO that change when the view of a node does. */
@@ -72,14 +74,24 @@ export async function askMember(
     earlier?.settings ?? askSettings(ask),
   ]);
   const info = fieldsOfLines(textOf(infoText));
-  if (kind === 'server') return { id: info.get('run_id') ?? '', info, settings, masters: [], cluster: null };
+  const common = { info, settings, masters: [], rejectedSyncs: await askRejectedSyncs(ask, info) };
+  if (kind === 'server') return { id: info.get('run_id') ?? '', cluster: null, ...common };
   if (info.get('cluster_enabled') !== '1')
     throw new ClientError('BAD_ANSWER', 'it is not a cluster node; for sentinels use --sentinel');
   for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
   const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
   const cluster =
     (isUnchanged ? earlier?.cluster : null) ?? clusterView(textOf(await ask('CLUSTER', 'NODES')), info, atMs);
-  return { id: cluster.myself.id, info, settings, masters: [], cluster };
+  return { id: cluster.myself.id, cluster, ...common };
+}
+
+/** This is the only trace of a replica that has no `masterauth`, because its master does not list it. */
+async function askRejectedSyncs(ask: Ask, info: Fields): Promise<number> {
+  if (info.get('role') !== 'master' || !info.has('errorstat_NOAUTH')) return 0;
+  const statistics = fieldsOfLines(textOf(await ask('INFO', 'commandstats')));
+  return ['replconf', 'psync', 'sync']
+    .map((name) => numberIn(fieldsOfValue(statistics.get(`cmdstat_${name}`) ?? ''), 'rejected_calls') ?? 0)
+    .reduce((sum, count) => sum + count);
 }
 
 async function askSettings(ask: Ask): Promise<Fields> {
@@ -92,9 +104,11 @@ async function askSettings(ask: Ask): Promise<Fields> {
 function clusterView(text: string, info: Fields, atMs: number): ClusterView {
   const lines = printableLines(text);
   const shiftMs = atMs - (numberIn(info, 'server_time_usec') ?? Infinity) / 1000;
-  const pongs = lines
-    .map((line) => line.split(' ', 6))
-    .map((words) => [words[0], Number(words[5]) + shiftMs] as const);
+  const columns = lines.map((line) => line.split(' ', 6));
+  const pongs = columns.map((words) => [words[0], Number(words[5]) + shiftMs] as const);
+  const pings = columns
+    .filter((words) => Number(words[4]) > 0 && Number.isFinite(shiftMs))
+    .map((words) => [words[0], atMs - (Number(words[4]) + shiftMs)] as const);
   const all = lines.flatMap((line) => parseNodeLine(line) ?? []);
   const members = all.filter(({ id, flags }) => id !== '' && !flags.has('handshake'));
   const myself = members.find(({ flags }) => flags.has('myself'));
@@ -105,6 +119,7 @@ function clusterView(text: string, info: Fields, atMs: number): ClusterView {
   return {
     atMs,
     heardMs: new Map(pongs),
+    unansweredMs: new Map(pings),
     myself,
     nodes: new Map(members.map((node) => [node.id, node])),
     owners: claims.sort().join(' '),
@@ -135,6 +150,7 @@ async function askSentinel(ask: Ask): Promise<Facts> {
     id: typeof id === 'string' ? printable(id) : '',
     info,
     settings: new Map(),
+    rejectedSyncs: 0,
     masters,
     cluster: null,
   };

@@ -1,10 +1,7 @@
 /** The answers of the members of a topology. The model is made from these values alone. */
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../../failover/checks.js';
-import type { BackupReport } from '../model/backup.js';
-import type { OverloadReport } from '../model/overload.js';
-import type { StallReport } from '../model/stall.js';
-import type { WaitStatus } from '../model/status.js';
+import type { Status } from '../model/status.js';
 import type { Fields } from './member-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
@@ -22,6 +19,12 @@ export interface Problem {
   readonly isReached?: boolean;
   /** It is silent because the look-up of its name does not end, so nothing is known of the member. */
   readonly isUnresolved?: boolean;
+  /** It accepts connections, and closes them without a reply. */
+  readonly isDropped?: boolean;
+  /** It is `busy` by the report of its member, and not by its own reply. */
+  readonly isReported?: boolean;
+  /** Why it is `denied`: a missing or wrong password, a missing permission, protected mode, or a renamed command. */
+  readonly denial?: 'password' | 'permission' | 'protected-mode' | 'unknown-command';
   readonly text: string;
   /** When the first question without an answer was asked, on the monotonic clock. */
   readonly sinceMs: number;
@@ -45,6 +48,8 @@ export interface ClusterView {
   readonly atMs: number;
   /** When each node has last replied to a PING, on the same clock. */
   readonly heardMs: ReadonlyMap<string, number>;
+  /** For how long each node has left a PING without a reply. */
+  readonly unansweredMs: ReadonlyMap<string, number>;
   readonly myself: NodeView;
   readonly nodes: ReadonlyMap<string, NodeView>;
   /** Equal in two views that give all slots to the same owners. */
@@ -80,6 +85,28 @@ export interface Rights {
   readonly servesReplicas: boolean | null;
   /** For a replica, by the first characters of the id of a sentinel. The empty key stands for all other sentinels. */
   readonly ofSentinels: ReadonlyMap<string, Refusals>;
+  /** For a master: the sentinels that have subscribed there, whether or not they know each other. */
+  readonly subscribers: readonly Subscriber[] | null;
+  /** What it has refused in the last seconds. */
+  readonly rejections: readonly Rejection[];
+}
+
+export interface Subscriber {
+  /** The first characters of the sentinel's id. */
+  readonly id: string;
+  readonly host: string;
+}
+
+/** An entry of ACL LOG. */
+export interface Rejection {
+  /** `auth`, `command`, `channel` or `key` */
+  readonly reason: string;
+  /** The command, channel or key. */
+  readonly object: string;
+  readonly user: string;
+  readonly count: number;
+  readonly host: string;
+  readonly clientName: string;
 }
 
 /** The checks that cost too much for each reading. */
@@ -88,6 +115,8 @@ export interface Checks {
   readonly own: ReadonlyMap<string, readonly Check[]>;
   /** Null for a sentinel. */
   readonly rights: Rights | null;
+  /** For a sentinel: its `sentinel-user`, if that user may not ask it for a vote. */
+  readonly userWithoutVote?: string;
 }
 
 export interface Answer {
@@ -103,6 +132,10 @@ export interface Answer {
   readonly streamBytesPerSecond: number | null;
   /** The same for the commands of applications. Only the servers of `vedette serve` count them. */
   readonly applicationCommandsPerSecond: number | null;
+  /** The replication commands that a master has rejected since its start; 0 if it has never asked for a password. */
+  readonly rejectedSyncs: number;
+  /** When that number was last seen to grow, on the monotonic clock. */
+  readonly syncRejectedAtMs: number | null;
   /** Only sentinels have these. */
   readonly masters: readonly SentinelView[];
   readonly cluster: ClusterView | null;
@@ -123,14 +156,7 @@ export interface Reading {
 
 export interface Readings {
   readonly mode: Mode;
-  /** Present if members of `vedette serve` run the servers. */
-  readonly served?: Served;
-  /** The reports of those members about their backup. */
-  readonly backups?: readonly BackupReport[];
-  /** The commands that have stalled their servers lately, by the addresses of the servers. */
-  readonly stalls?: ReadonlyMap<string, StallReport>;
-  readonly overloads?: ReadonlyMap<string, OverloadReport>;
-  readonly placements?: readonly Placement[];
+  readonly group?: ManagedGroup;
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The wall-clock time minus the monotonic one. */
@@ -143,140 +169,19 @@ export interface Readings {
   readonly byAddress: ReadonlyMap<string, Reading>;
 }
 
-/** A member's own word on why it does not do its share. */
-export interface MemberTrouble {
-  /** Those of its server and its sentinel. */
-  readonly addresses: readonly string[];
-  readonly title: string;
-  readonly text: string;
-  readonly command: string | null;
-}
-
 /** The options with which vedette-cli logs in as this program does. */
 export interface LoginWords {
   readonly server: readonly string[];
   readonly sentinel: readonly string[];
 }
 
-/** The members of `vedette serve` as they report themselves. Names are as short as the list allows. */
-export interface Roster {
-  /** False while the members that answer have no group. */
-  readonly isFormed: boolean;
-  /** Before the formation, a member copies the server of `--replicate-from` without a problem. */
-  readonly followsSource?: boolean;
-  /** False if no member answers, and for 0.2.0, whose sentinels order each election. */
-  readonly electsByItself: boolean;
-  /** The name by which Sentinel clients ask for the master. */
-  readonly groupName: string;
-  readonly members: readonly ListedMember[];
-  readonly notes: readonly MemberNote[];
-  /** The questions of one member to another that get no report. */
-  readonly failedLinks: readonly { readonly from: string; readonly to: string; readonly reason: string }[];
-  /** The directives that have a value for the whole group, each with the command that takes it back. */
-  readonly changedSettings: readonly { readonly name: string; readonly command: string }[];
-  readonly losses: readonly LostCopies[];
-  /** The reasons why the servers of a group or shard wait, as each member repeats them. */
-  readonly outages: readonly { readonly author: string; readonly reason: string }[];
-  /** The members whose list is not the usual one, and a sentence with the list of each. */
-  readonly otherLists?: {
-    readonly members: readonly string[];
-    /** Those of them that the usual list does not have. */
-    readonly unlisted: readonly string[];
-    readonly text: string;
-    readonly usual: string;
-  };
-  /** The name of the member that has its server, its sentinel or its port for clients at this address. */
-  nameAt(address: string, part: 'server' | 'sentinel' | 'clients'): string;
-  addressOf(name: string, part: 'server' | 'sentinel'): string;
-  /** Adds this operator's options to a command of `vedette` that ends with a member. */
-  commandLine(command: string): string;
-}
-
-export interface ListedMember {
-  readonly name: string;
-  /** With `--shards` each server has an entry: the name of its member, and that of its shard. */
-  readonly machine?: string;
-  readonly shard?: string;
-  /** A member with `--shards` that runs no server. */
-  readonly isSpare?: boolean;
-  /** The addresses under which its reports and its parts know it. */
-  readonly addresses: readonly string[];
-  readonly isWitness: boolean;
-  /** It says that its server answers. */
-  readonly hasServer: boolean;
-  readonly wait?: WaitStatus;
-  /** For how long it lets its master's machine be silent; absent if it has only the timeout. */
-  readonly silenceLimitMs?: number;
-  /** The port at which it gives reports. */
-  readonly reportPort?: number;
-  /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */
-  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'disk fails' | 'load fails';
-  /** Why a silent member that runs refuses the others. */
-  readonly refuses?: 'wrong-password' | 'other-group';
-  /** Why it does not start its server. */
-  readonly serverWait?: string;
-}
-
-/** A sentence about something that a member waits for or objects to. */
-export interface MemberNote {
-  readonly kind: 'waiting' | 'only-copy' | 'fault' | 'other';
-  readonly title: string;
-  readonly reason: string;
-  readonly command: string | null;
-}
-
-/** A member's word that its group or shard waits, because it lacks too many copies. */
-export interface LostCopies {
-  readonly author: string;
-  /** The members that have lost their data or their vote. */
-  readonly emptied: readonly string[];
-  /** Those that have come back with older files than they had. */
-  readonly outdated: readonly string[];
-  readonly silent: readonly string[];
-  /** The copy to go on with. */
-  readonly best: string | null;
-  /** The shard has enough copies, but too few masters of the cluster can vote. */
-  readonly lacksMasters: boolean;
-  /** The sentence of `text` that says why the servers wait. */
-  readonly reason: string;
-  readonly text: string;
-  readonly command: string | null;
-}
-
-/** The lines of a member's `--config`, and whether its password file is out of date. */
-export interface MemberFiles {
-  readonly name: string;
-  /** The fingerprint of each user and directive of the group; null if the member has not read them. */
-  readonly lines: ReadonlyMap<string, string> | null;
-  readonly hasOldPassword: boolean;
-  /** Members with the same passwords have the same number. */
-  readonly passwordFile: number;
-  /** This member has seen the passwords differ for longer than a rotation takes. */
-  readonly arePasswordsDisputed: boolean;
-  readonly isOpenToClients?: boolean;
-}
-
-export interface Served {
-  readonly roster?: () => Roster;
-  readonly files?: () => readonly MemberFiles[];
-  readonly troubles?: () => readonly MemberTrouble[];
-  /** The directives that a member sets itself, each with the flag or other means that decides it. */
-  readonly reservedDirectives: Readonly<Record<string, string>>;
-}
-
-/** The machines of a group or shard of `vedette serve`. */
-export interface Placement {
-  readonly size: number;
-  /** The members that do not answer. */
-  readonly silentCount: number;
-  /** Those that answer and have `--machine`. */
-  readonly members: readonly { readonly name: string; readonly machine: string }[];
-  /** Absent in an unsharded group. */
-  readonly shard?: {
-    readonly name: string;
-    /** One for each member that answers and has `--zone`. */
-    readonly zones: readonly string[];
-    /** Present if `vedette group rebalance` can give each of its servers a zone of its own. */
-    readonly rebalanceCommand?: string;
-  };
+/** The members of `vedette serve`, at one moment. They know their group, so they lead the probes and interpret their results. */
+export interface ManagedGroup {
+  /** The addresses to probe, whether or not an instance names them. */
+  readonly instances: ReadonlyMap<string, MemberKind>;
+  /** Whether sentinels may decide its failovers, as in 0.2.0. */
+  readonly mayHaveSentinels: boolean;
+  assess(readings: Readings, cli: readonly string[]): Status;
+  /** Returns a function that replaces the addresses in a text by the names of the members. */
+  namer(readings: Readings): (text: string) => string;
 }

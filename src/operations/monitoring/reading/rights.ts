@@ -3,10 +3,10 @@ import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { CheckResult } from '../../../failover/checks.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { printable, printableLines } from './member-text.js';
+import { fieldsOfMap, numberIn, partsOf, printable, printableLines, type Fields } from './member-text.js';
 import type { ProbeOptions } from './probe.js';
-import type { Facts } from './questions.js';
-import type { Refusals, Rights, User } from './reading.js';
+import { elementsOf, type Facts } from './questions.js';
+import type { Refusals, Rejection, Rights, Subscriber, User } from './reading.js';
 
 /** Both resolve to the error if the connection fails. */
 export interface Trier {
@@ -34,6 +34,12 @@ const WRITES = {
   INCR: [],
 };
 const MOST_USERS_TRIED = 16;
+/** Sentinels and replicas repeat a refused command every second or two, so an older entry of ACL LOG is history. */
+const MAX_REJECTION_AGE_SECONDS = 5;
+const SUBSCRIPTION_NAME = / name=sentinel-(\w{8})-pubsub /;
+const REJECTIONS_READ = 16;
+/** CLIENT LIST would delay the clients of a server with more connections. */
+const MAX_LISTED_CLIENTS = 1000;
 
 export async function askRights(
   trier: Trier,
@@ -62,15 +68,67 @@ export async function askRights(
     }
   }
   const masterauthHash = hash.sha256Hex(bytesFromText(settings.get('masterauth') ?? ''));
-  if (!hasDryRun) return { users, ofSentinels, masterauthHash, hasWriter: null, servesReplicas: null };
-  const follower = settings.has('masteruser') ? settings.get('masteruser') || 'default' : null;
-  return {
+  const subscribers = isReplica || kind !== 'server' ? null : await askSubscribers(trier, info);
+  const common = {
     users,
     ofSentinels,
     masterauthHash,
+    subscribers,
+    rejections: await askRejections(trier, info),
+  };
+  if (!hasDryRun) return { hasWriter: null, servesReplicas: null, ...common };
+  const follower = settings.has('masteruser') ? settings.get('masteruser') || 'default' : null;
+  return {
+    ...common,
     hasWriter: enabled && (await hasWriter(trier, enabled)),
     servesReplicas: follower === null ? null : await mayRun(trier, follower, ['PSYNC', '?', '-1']),
   };
+}
+
+/** Undefined unless the sentinel is known to refuse the vote requests of the user with which it logs in at the others. */
+export async function askUserWithoutVote(
+  trier: Trier,
+  { info }: Facts,
+  { credentials }: Pick<ProbeOptions, 'credentials'>,
+): Promise<string | undefined> {
+  // A user with only the documented permissions must not fill the ACL LOG of a sentinel that has no such problem.
+  if (credentials.username !== undefined && !numberIn(info, 'acl_access_denied_cmd')) return undefined;
+  const reply = await trier.ask(['SENTINEL', 'CONFIG', 'GET', 'sentinel-user']);
+  const user = Array.isArray(reply) ? fieldsOfMap(reply).get('sentinel-user') : undefined;
+  if (!user) return undefined;
+  const request = ['SENTINEL', 'IS-MASTER-DOWN-BY-ADDR', '127.0.0.1', '0', '0', '*'];
+  const answer = await trier.ask(['ACL', 'DRYRUN', bytesFromText(user), ...request]);
+  return typeof answer === 'string' && answer !== 'OK' ? user : undefined;
+}
+
+async function askSubscribers(trier: Trier, info: Fields): Promise<Subscriber[] | null> {
+  if ((numberIn(info, 'connected_clients') ?? 0) > MAX_LISTED_CLIENTS) return null;
+  const list = await trier.ask(['CLIENT', 'LIST', 'TYPE', 'pubsub']);
+  if (typeof list !== 'string') return null;
+  return printableLines(list).flatMap((line) => {
+    const id = SUBSCRIPTION_NAME.exec(line)?.[1];
+    return id === undefined ? [] : { id, host: hostIn(line) };
+  });
+}
+
+/** It is asked only after such errors, because the documented permissions do not include ACL LOG. */
+async function askRejections(trier: Trier, info: Fields): Promise<Rejection[]> {
+  if (!info.has('errorstat_NOPERM') && !info.has('errorstat_WRONGPASS')) return [];
+  const log = await trier.ask(['ACL', 'LOG', String(REJECTIONS_READ)]);
+  return (Array.isArray(log) ? elementsOf(log) : []).flatMap((entry) => {
+    const fields = fieldsOfMap(entry);
+    const [reason, object, user, client] = ['reason', 'object', 'username', 'client-info'].map(
+      (name) => fields.get(name) ?? '',
+    );
+    if ((numberIn(fields, 'age-seconds') ?? Infinity) > MAX_REJECTION_AGE_SECONDS) return [];
+    const clientName = / name=(\S*)/.exec(client)?.[1] ?? '';
+    return { reason, object, user, count: numberIn(fields, 'count') ?? 1, host: hostIn(client), clientName };
+  });
+}
+
+/** @param client a line of CLIENT LIST */
+function hostIn(client: string): string {
+  return partsOf(/ addr=(\S+)/.exec(client)?.[1] ?? ':0').host;
 }
 
 function userOf(words: readonly string[]): User {
@@ -113,7 +171,7 @@ async function usersOfSentinels(trier: Trier, users: Rights['users']): Promise<M
   const unnamed = new Set<string>();
   for (const line of typeof list === 'string' ? printableLines(list) : []) {
     const user = / user=(\S+)/.exec(line)?.[1] ?? 'default';
-    const id = / name=sentinel-(\w{8})-pubsub /.exec(line)?.[1];
+    const id = SUBSCRIPTION_NAME.exec(line)?.[1];
     if (id !== undefined) bySentinel.set(id, user);
     else if (/ name= .* sub=1 psub=0 /.test(line)) unnamed.add(user);
   }

@@ -6,21 +6,9 @@ import { SentinelLogins } from '../../../client/sentinel-logins.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { MembersLoad } from '../load/sample.js';
-import type { BackupReport } from '../model/backup.js';
-import type { OverloadReport } from '../model/overload.js';
-import { describeStall, type StallReport } from '../model/stall.js';
-import { addressIn, listedReplicas, partsOf, printable } from './member-text.js';
+import { addressIn, listedReplicas, partsOf } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type {
-  Answer,
-  LoginWords,
-  MemberKind,
-  Mode,
-  Placement,
-  Reading,
-  Readings,
-  Served,
-} from './reading.js';
+import type { Answer, LoginWords, ManagedGroup, MemberKind, Mode, Reading, Readings } from './reading.js';
 
 /** A topology, and how to get into its members. */
 export interface Target {
@@ -36,12 +24,7 @@ export interface Target {
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers. */
-  readonly served?: Served;
-  /** The latest reports of those members about their backup. */
-  readonly backups?: () => readonly BackupReport[];
-  readonly stalls?: () => ReadonlyMap<string, StallReport>;
-  readonly overloads?: () => ReadonlyMap<string, OverloadReport>;
-  readonly placements?: () => readonly Placement[];
+  readonly group?: () => ManagedGroup;
   readonly askMembersLoad?: () => Promise<MembersLoad>;
 }
 
@@ -49,6 +32,8 @@ export interface Target {
 export const DEFAULT_TIMEOUT_MS = 1500;
 /** The time between two looks, over which the rate of writes is measured. */
 const SECOND_LOOK_MS = 200;
+/** A replica that its master refuses tries again after a second. */
+const REPLICA_RETRY_MS = 1300;
 
 interface SurveyEvents {
   /** A probe has a new reading. */
@@ -80,24 +65,13 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   get readings(): Readings {
     const byAddress = new Map<string, Reading>();
-    const stalls = this.byAnnouncedAddress(this.target.stalls?.());
-    const overloads = this.byAnnouncedAddress(this.target.overloads?.());
-    for (const [address, { reading }] of this.probes) {
-      if (reading !== null)
-        byAddress.set(address, explained(reading, stalls?.get(address), overloads?.has(address) === true));
-    }
+    for (const [address, { reading }] of this.probes) if (reading !== null) byAddress.set(address, reading);
     const { seeds, names } = this;
-    const { mode, served, logins } = this.target;
+    const { mode, group, logins } = this.target;
     const { clock } = this.platform;
-    const backups = this.target.backups?.();
-    const placements = this.target.placements?.();
     return {
       mode,
-      served,
-      backups,
-      stalls,
-      overloads,
-      placements,
+      group: group?.(),
       logins,
       timeMs: clock.nowMs(),
       clockShiftMs: clock.nowMs() - clock.monotonicMs(),
@@ -116,7 +90,9 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
     const isComplete = answering.length === this.probes.size || this.target.mode === 'sentinel';
     if (answering.length > 0) {
-      await delay(this.platform.timers, SECOND_LOOK_MS);
+      const hasRejected = answering.some(({ reading }) => (reading?.answer?.rejectedSyncs ?? 0) > 0);
+      const mayRefuseReplica = hasRejected && this.target.group === undefined;
+      await delay(this.platform.timers, mayRefuseReplica ? REPLICA_RETRY_MS : SECOND_LOOK_MS);
       await Promise.all(answering.map((probe) => this.read(probe, isComplete)));
     }
     return this.readings;
@@ -170,8 +146,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
    * addresses from the seeds and from other servers.
    */
   private get guardsPassword(): boolean {
-    const { mode, served, serverCredentials } = this.target;
-    return mode === 'sentinel' && served === undefined && serverCredentials.password !== undefined;
+    const { mode, group, serverCredentials } = this.target;
+    return mode === 'sentinel' && group === undefined && serverCredentials.password !== undefined;
   }
 
   private get names(): readonly string[] {
@@ -181,35 +157,14 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 
   /** The servers of a group of `vedette serve` work while their members hang, so they are asked without a member's word. */
-  private get listed(): (readonly [string, MemberKind])[] {
-    const roster = this.target.mode === 'sentinel' ? this.target.served?.roster?.() : undefined;
-    if (roster === undefined) return [];
-    return roster.members.flatMap(({ name, isWitness }) =>
-      (isWitness ? (['sentinel'] as const) : (['sentinel', 'server'] as const)).map(
-        (kind) => [roster.addressOf(name, kind), kind] as const,
-      ),
-    );
-  }
-
-  /** Members know each other by name, and the nodes of a cluster by numeric address. */
-  private byAnnouncedAddress<Value>(
-    byName?: ReadonlyMap<string, Value>,
-  ): ReadonlyMap<string, Value> | undefined {
-    if (byName === undefined || byName.size === 0) return byName;
-    const announced = new Map<string, string>();
-    for (const { reading } of this.probes.values()) {
-      for (const { address, hostname, flags } of reading?.answer?.cluster?.nodes.values() ?? []) {
-        if (address !== null && hostname !== undefined && !flags.has('myself') && !flags.has('fail'))
-          announced.set(formatAddress({ host: hostname, port: address.port }), formatAddress(address));
-      }
-    }
-    return new Map([...byName].map(([name, value]) => [announced.get(name) ?? name, value]));
+  private get listed(): ReadonlyMap<string, MemberKind> {
+    return this.target.group?.().instances ?? new Map();
   }
 
   private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
     const named = new Map<string, MemberKind>();
     const isFollowing =
-      this.target.served === undefined
+      this.target.group === undefined
         ? this.guardsPassword && info.get('master_link_status') === 'up'
         : info.get('durable_state') === 'following';
     if (isFollowing && cluster === null) named.set(addressIn(info, 'master_host', 'master_port'), 'server');
@@ -236,7 +191,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
       kind,
       credentials: this.credentialsAt(partsOf(address), kind),
       masterName: this.target.name,
-      isOnlyRead: kind === 'sentinel' && this.target.served?.roster?.().electsByItself,
+      isOnlyRead: kind === 'sentinel' && this.target.group?.().mayHaveSentinels === false,
       clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
       timeoutMs,
       onDisconnect: () => void this.read(probe),
@@ -247,15 +202,6 @@ export class Survey extends EventEmitter<SurveyEvents> {
 }
 
 /** The servers of `vedette serve` do not count a connection with this name as an application, and keep room for it. Elsewhere the user may lack the right to set it. */
-export function observerNameIn({ served }: Pick<Target, 'served'>): typeof OBSERVER_NAME | undefined {
-  return served === undefined ? undefined : OBSERVER_NAME;
-}
-
-/** A server that is stuck cannot tell the cause, but its member can. */
-function explained(reading: Reading, stall: StallReport | undefined, isOverloaded: boolean): Reading {
-  const { problem } = reading;
-  if (problem === null || problem.kind === 'denied') return reading;
-  if (isOverloaded) return { ...reading, problem: { ...problem, kind: 'busy', text: 'it is overloaded' } };
-  if (stall?.outcome !== 'running') return reading;
-  return { ...reading, problem: { ...problem, kind: 'busy', text: printable(`it ${describeStall(stall)}`) } };
+export function observerNameIn({ group }: Pick<Target, 'group'>): typeof OBSERVER_NAME | undefined {
+  return group === undefined ? undefined : OBSERVER_NAME;
 }

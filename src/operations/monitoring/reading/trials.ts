@@ -15,7 +15,7 @@ import { addressIn, fieldsOfMap, printable } from './member-text.js';
 import type { ProbeOptions } from './probe.js';
 import { elementsOf, type Facts } from './questions.js';
 import type { Answer, Checks, ClusterView, WriteTrial } from './reading.js';
-import { askRights, type Trier } from './rights.js';
+import { askRights, askUserWithoutVote, type Trier } from './rights.js';
 
 const KEY_PREFIX = 'vedette:trial:';
 const CHECKS_LAST_MS = { passed: 5000, failed: 1500 };
@@ -121,9 +121,11 @@ export class Trials implements Trier {
     const own = info.has('vedette_version') ? await this.askForOwnChecks(facts) : new Map<string, Check[]>();
     const rights =
       options.kind === 'sentinel' ? null : await askRights(this, facts, options, this.platform.hash);
+    const userWithoutVote =
+      options.kind === 'sentinel' ? await askUserWithoutVote(this, facts, options) : undefined;
     const hasFailed = [...own.values()].flat().some(({ code }) => code !== 'ok');
     const untilMs = this.nowMs + CHECKS_LAST_MS[hasFailed ? 'failed' : 'passed'];
-    this.latest = { checks: { own, rights }, subject, untilMs };
+    this.latest = { checks: { own, rights, userWithoutVote }, subject, untilMs };
     return this.latest.checks;
   }
 

@@ -198,7 +198,10 @@ export function scrapeTopology(
       },
     );
   }
-  for (const [addr, { cause, command, client }] of readings.overloads ?? []) {
+  for (const { overload, addresses } of status.served ?? []) {
+    const [addr] = addresses;
+    if (overload === undefined || addr === undefined) continue;
+    const { cause, command, client } = overload;
     // With its port each connection would make a new series.
     const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
     scrape.add('vedette_overloaded', 'The server is overloaded, mostly by this command.', 1, labels);

@@ -78,8 +78,11 @@ export function routesOf(
 /** Selects the data servers of one member by their addresses, or all instances if none is named. */
 function serversOf(status: Status, member: string | null): (address: string) => boolean {
   if (member === null) return () => true;
-  const onMachine = (status.served ?? []).flatMap(({ machine, addresses }) =>
-    machine === member ? addresses : [],
+  // A member's name has its port only if the ports of the members differ.
+  const isNamed = (name: string): boolean =>
+    [name, `${name}:6379`].some((each) => each === member || each === `${member}:6379`);
+  const onMachine = (status.served ?? []).flatMap(({ name, machine, addresses }) =>
+    isNamed(machine ?? name) ? addresses : [],
   );
   const own = status.members.filter(
     ({ address, role }) =>

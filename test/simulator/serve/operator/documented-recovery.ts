@@ -233,9 +233,9 @@ export class DocumentedRecovery {
   }
 }
 
-/** The status prints its advice last. */
+/** The status prints its advice last, except for a warning. */
 function problemsIn(output: string): string {
-  return output.split('advice:')[0];
+  return output.startsWith('HEALTHY') ? '' : output.split('advice:')[0];
 }
 
 function mentionsMemory(output: string): boolean {

@@ -1,11 +1,8 @@
 /** Single states of a group in virtual time: the findings name the true cause, and the checks of members do no harm. */
 import { expect, test } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { Shell } from '../../../../src/operations/monitoring/model/findings/shell.js';
-import { RESERVED_DIRECTIVES } from '../../../../src/base/config/scopes.js';
+import { Shell } from '../../../../src/operations/monitoring/model/advice/shell.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';
-
-const SERVED = { reservedDirectives: RESERVED_DIRECTIVES };
 
 function started(layout: Partial<Layout> = {}): Bench {
   const usual = { mode: 'sentinel', isDurable: false, isFast: false, replicas: 2, voters: 3 } as const;
@@ -95,32 +92,8 @@ test.each([
 });
 
 test('a host name with blanks stays one word of a command', () => {
-  const shell = new Shell(['vedette-cli'], 'sentinel');
+  const shell = new Shell(['vedette-cli'], { mode: 'sentinel', byAddress: new Map() });
   expect(shell.at({ address: 'a -p b ; c:1' }, 'PING').line).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
-});
-
-test('the commands for members of vedette serve start no part by hand', () => {
-  const shell = new Shell(['vedette-cli'], 'sentinel', SERVED);
-  const peer = { address: 'a:16379', lastAnswer: null } as Parameters<Shell['addReplica']>[0];
-  for (const step of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
-    expect(step).toMatchObject({ kind: 'advice', line: null });
-});
-
-test('members of vedette serve get advice that lasts beyond their next start', async () => {
-  const bench = started({ voters: 5 });
-  for (const name of bench.voters) bench.call(name, 'SENTINEL', 'SET', NAME, 'quorum', 2);
-  bench.call('sentinel-1', 'SENTINEL', 'SET', NAME, 'down-after-milliseconds', 2000, 'parallel-syncs', 7);
-  bench.call('server-2', 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru');
-  bench.world.kill('sentinel-5');
-  bench.world.advance(3000);
-  const { findings, causes } = await bench.status(SERVED);
-  const commands = findings.flatMap((finding) => finding.commands);
-  expect(commands.filter((command) => /RESET|SET /.test(command))).toEqual([]);
-  expect(causes.flatMap(({ reason, advice }) => [reason, ...advice])).toEqual(
-    expect.arrayContaining([
-      `Set maxmemory-policy to noeviction in the --config file of ${bench.addressOf('server-2')}, and restart that member.`,
-    ]),
-  );
 });
 
 test.each([

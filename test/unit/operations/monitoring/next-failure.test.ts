@@ -5,7 +5,8 @@ import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
 import type { Answer, Reading, Readings } from '../../../../src/operations/monitoring/reading/reading.js';
 import { scrapeTopology } from '../../../../src/operations/monitoring/web/metrics.js';
-import { shortName } from '../../../../src/member/model/member-list.js';
+import { targetOfMembers } from '../../../../src/apps/vedette/serve/member-target.js';
+import { parseMemberName, shortName } from '../../../../src/member/model/member-list.js';
 import { Bench } from '../../../simulation/verdict/bench.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';
@@ -166,10 +167,23 @@ test('a dead member has one series that is down, under its name', async () => {
 
 test('parts without any member may be plain instances', async () => {
   const readings = await readingsAt(formed(), 'a');
-  const roster = readings.served!.roster!();
-  const members = roster.members.map((member) => ({ ...member, state: 'silent' as const }));
-  const served = { ...readings.served!, roster: () => ({ ...roster, members }) };
-  expect(flat(assessed({ ...readings, served }))).toContain('use --sentinel HOST:PORT');
+  const list = { names: THREE.members.map((host) => parseMemberName(host)), witnesses: [], isCluster: false };
+  const group = targetOfMembers(list, {}).group!();
+  expect(flat(assessed({ ...readings, group }))).toContain('use --sentinel HOST:PORT');
+});
+
+test('members get advice that lasts beyond their next start, and none that starts a server by hand', async () => {
+  const world = formed();
+  world.kill('c');
+  world.start('c', { ...THREE, directives: ['maxmemory-policy allkeys-lru'] });
+  world.until(() => world.isReady('c'), 30_000);
+  const { causes } = await statusAt(world, 'a');
+  expect(causes.flatMap(({ advice }) => advice)).toContain(
+    'Set maxmemory-policy to noeviction in the --config file of c, and restart that member.',
+  );
+  world.kill('b');
+  world.advance(3000);
+  expect((await statusAt(world, 'a')).findings.flatMap(({ commands }) => commands)).toEqual([]);
 });
 
 test('the servers keep their password if all of them refuse this program', async () => {

@@ -56,7 +56,7 @@ describe('A durable group', () => {
     group.kill('c');
     const reply = group.call('b', 'REPLICAOF', 'NO', 'ONE');
     expect(String(reply)).toContain('NOTSAFE');
-    expect(String(reply)).toContain('1 members have answered, and 2 are needed');
+    expect(String(reply)).toContain('1 member has answered, and 2 are needed');
     expect(group.info('b')).toMatchObject({ role: 'slave' });
     expect(group.info('b').durable_refusal).toContain('2 are needed');
     expect(group.info('b').durable_refusal).toContain(

@@ -1,50 +1,71 @@
 /** Makes one cause of a finding and of all findings that only follow from it. Pure. */
-import { joinedSentences } from '../../format.js';
 import { joined } from '../findings/findings.js';
 import type { Blame, Observation, Scene } from '../findings/rule.js';
 import { SEVERITIES, type Cause } from '../status.js';
-import { absencesIn } from './absences.js';
+import { absenceCauses, type Absence } from './absences.js';
 import { withCopies } from './copies.js';
 import { absorbing, concernedBy, draftOf, type Draft } from './draft.js';
-import { withMemberNotes } from './member-notes.js';
 
-export function causesIn(scene: Scene, observations: readonly Observation[]): Cause[] {
-  const { served } = scene;
-  const drafts = [
-    ...absencesIn(scene, observations),
-    ...withCopies(observations.filter(({ code }) => code !== 'member-down').map(draftOf), scene),
-  ];
-  const roots = joined(folded(drafts, scene));
-  const all = served === null ? roots : withMemberNotes(roots, scene, served);
-  return all
-    .map((draft) => causeOf(draft, scene))
-    .sort(
-      (a, b) =>
-        SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
-        Number(b.isAbsence) - Number(a.isAbsence),
-    );
+/** The findings that follow from no other one, each with its effects. */
+export function rootsIn(
+  scene: Scene,
+  observations: readonly Observation[],
+  absences: readonly Absence[],
+): Draft[] {
+  return joined(
+    folded([
+      ...absenceCauses(absences, scene, observations),
+      ...withCopies(observations.filter(({ code }) => code !== 'member-down').map(draftOf), scene),
+    ]),
+  );
 }
 
-/** The drafts that follow from no other one. Each has absorbed its effects. */
-function folded(drafts: readonly Draft[], scene: Scene): Draft[] {
+/**
+ * The gravest first. Among equals a known cause comes before a symptom.
+ * @param named replaces the addresses in a text
+ */
+export function causesOf(drafts: readonly Draft[], named = (text: string): string => text): Cause[] {
+  const rankOf = ({ isAbsence, explains }: Draft): number => (isAbsence === true ? 0 : explains ? 1 : 2);
+  return drafts
+    .toSorted(
+      (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || rankOf(a) - rankOf(b),
+    )
+    .map((draft) => causeOf(draft, named));
+}
+
+function folded(drafts: readonly Draft[]): Draft[] {
   const byAddress = new Map<string, Draft[]>();
   for (const draft of drafts) {
-    for (const address of concernedBy(draft, scene))
+    for (const address of concernedBy(draft))
       if (!byAddress.get(address)?.push(draft)) byAddress.set(address, [draft]);
   }
-  const meets = (blame: Blame, { code, setting }: Draft): boolean =>
-    blame.codes.includes(code) &&
-    (blame.setting === undefined || setting === undefined || blame.setting === setting);
+  const meeting = (blame: Blame): Draft[] =>
+    (blame.address === null ? drafts : (byAddress.get(blame.address) ?? [])).filter(
+      ({ code, setting }) =>
+        blame.codes.includes(code) &&
+        (blame.setting === undefined || setting === undefined || blame.setting === setting),
+    );
+  const diagnoses = new Map<Draft, Set<Draft>>();
+  for (const draft of drafts) {
+    for (const effect of (draft.explains ?? []).flatMap(meeting)) {
+      // Of two diagnoses with the same code, neither is the effect of the other.
+      if (effect === draft || (effect.code === draft.code && effect.explains !== undefined)) continue;
+      diagnoses.set(effect, (diagnoses.get(effect) ?? new Set<Draft>()).add(draft));
+    }
+  }
   /** @param path the drafts that are being explained, which cannot explain themselves */
   const rootsOf = (draft: Draft, path: readonly Draft[]): Draft[] => {
+    const isNew = (other: Draft): boolean => other !== draft && !path.includes(other);
     const blamed = (draft.causedBy ?? []).map((blame) =>
-      (blame.address === null ? drafts : (byAddress.get(blame.address) ?? [])).find(
-        (other) =>
-          other !== draft && !path.includes(other) && meets(blame, other) && !isEffectLike(other, draft),
-      ),
+      meeting(blame).find((other) => isNew(other) && !isEffectLike(other, draft)),
     );
-    if (blamed.length === 0 || blamed.includes(undefined)) return [draft];
-    return blamed.flatMap((other) => rootsOf(other!, [...path, draft]));
+    const causes = [
+      ...[...(diagnoses.get(draft) ?? [])].filter(isNew),
+      ...(blamed.every((other) => other !== undefined) ? blamed : []),
+    ];
+    return causes.length === 0
+      ? [draft]
+      : [...new Set(causes)].flatMap((other) => rootsOf(other, [...path, draft]));
   };
   const effects = new Map<Draft, Draft[]>();
   for (const draft of drafts) {
@@ -57,7 +78,7 @@ function folded(drafts: readonly Draft[], scene: Scene): Draft[] {
   const keyOf = ({ title, reason }: Draft): string => `${title} ${reason}`;
   const shared = new Map<string, Draft[]>();
   for (const [root, own] of effects) shared.set(keyOf(root), [...(shared.get(keyOf(root)) ?? []), ...own]);
-  return [...effects.keys()].map((root) => withEffects(root, shared.get(keyOf(root))!));
+  return [...effects.keys()].map((root) => absorbing(root, shared.get(keyOf(root))!));
 }
 
 /** A risk has the code of the advice that explains it, and explains no finding with that code itself. */
@@ -65,23 +86,8 @@ function isEffectLike(other: Draft, draft: Draft): boolean {
   return other.code === draft.code && other.severity !== 'advice';
 }
 
-/** The outlook tells what follows from an absence. Other causes tell it themselves. */
-function withEffects(root: Draft, effects: readonly Draft[]): Draft {
-  const cause = absorbing(root, effects);
-  const gravest = effects.find(({ severity }) => severity === cause.severity);
-  if (root.isAbsence === true || cause.severity === root.severity || gravest === undefined) return cause;
-  return {
-    ...cause,
-    reason: joinedSentences([
-      root.reason,
-      `The result: ${gravest.title[0].toLowerCase()}${gravest.title.slice(1)}.`,
-    ]),
-  };
-}
-
-function causeOf(draft: Draft, { served }: Scene): Cause {
-  const { severity, codes, isAbsence = false, sinceMs = null, commands: steps } = draft;
-  const named = (text: string): string => served?.named(text) ?? text;
+function causeOf(draft: Draft, named: (text: string) => string): Cause {
+  const { severity, codes, isAbsence = false, sinceMs = null, evidence = [], commands: steps } = draft;
   return {
     severity,
     codes,
@@ -90,7 +96,19 @@ function causeOf(draft: Draft, { served }: Scene): Cause {
     sinceMs,
     members: [...new Set(draft.members.map(named))],
     reason: named(draft.reason),
+    evidence: distinct(evidence.map((each) => ({ ...each, claim: named(each.claim) }))),
     advice: [...new Set(steps.flatMap((step) => (step.kind === 'advice' ? [named(step.text)] : [])))],
     commands: [...new Set(steps.flatMap((step) => (step.kind === 'command' ? [step.line] : [])))],
+    actions: distinct(
+      steps
+        .flatMap(({ action }) => action ?? [])
+        .map((action) =>
+          action.kind === 'command' ? action : { ...action, targets: action.targets.map(named) },
+        ),
+    ),
   };
+}
+
+function distinct<Item>(items: readonly Item[]): Item[] {
+  return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }

@@ -1,6 +1,6 @@
-/** The causes that are replicas which load or copy their data. They end by themselves, and a restart would begin them again. Pure. */
+/** The causes that are replicas which load or copy their data. A restart would begin that again. Pure. */
 import type { Scene } from '../findings/rule.js';
-import { advice } from '../findings/shell.js';
+import { advice } from '../advice/step.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Draft } from './draft.js';
 
@@ -17,7 +17,7 @@ export function withCopies(drafts: readonly Draft[], { groups }: Scene): Draft[]
     severity: 'advice',
     title: `A replica is ${info.get('master_sync_in_progress') === '1' ? 'copying the' : 'loading its'} data`,
     members: [address],
-    reason: 'It is not in sync until that finishes.',
+    reason: 'It is not in sync until that has finished.',
     commands: [advice('Wait, and check again. If it keeps starting over, see its log for the cause.')],
   }));
   return [...copies, ...drafts.filter((draft) => !replicas.some(({ address }) => isLinkOf(address, draft)))];

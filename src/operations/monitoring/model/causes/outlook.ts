@@ -1,19 +1,21 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../format.js';
-import { blameFaulty, type Scene } from '../findings/rule.js';
-import { processNames } from '../served-members.js';
+import type { Scene } from '../findings/rule.js';
 import type { Cause, Health } from '../status.js';
-import { criticalZones, survivesAnyZone } from '../zones.js';
+
+type Groups = Scene['groups'];
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   const readings = [...scene.readings.byAddress.values()];
   if (readings.length > 0 && readings.every(({ problem }) => problem?.isUnresolved === true))
     return 'DNS is unavailable, so this machine cannot check whether clients are served.';
-  const sentence = health === 'down' ? outage(scene) : service(scene, causes);
-  return scene.served?.named(sentence) ?? sentence;
+  if (scene.groups.length === 0 && readings.every(({ answer }) => answer === null))
+    return 'Nothing could be read, so it is unknown whether clients are served.';
+  return health === 'down' ? outage(scene) : service(scene, causes);
 }
 
-function outage({ groups, readings, topology }: Scene): string {
+function outage(scene: Scene): string {
+  const { groups, readings, topology } = scene;
   const stopped = groups.filter(({ verdict }) => verdict.outage !== null);
   const isCluster = readings.mode === 'cluster';
   if (stopped.length === 0) {
@@ -21,70 +23,63 @@ function outage({ groups, readings, topology }: Scene): string {
       ? 'Some slots accept no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
   }
-  if (
-    stopped.every(({ master }) => master.answer === null && readings.overloads?.has(master.address) === true)
-  )
-    return `Commands${isCluster ? ` for ${namesOf(stopped, isCluster)}` : ''} wait for the master.`;
-  const successors = stopped.flatMap((group) => {
-    const { master, replicas, limits, verdict } = group;
+  const isWhole = stopped.length === groups.length && (isCluster || groups.length === 1);
+  const where = isWhole ? '' : ` for ${namesOf(stopped, scene)}`;
+  if (stopped.every(({ master }) => master.problem?.isDropped === true && !master.isAlive))
+    return `It is unknown whether clients can write${where}.`;
+  if (stopped.every(({ master, verdict }) => master.isSuspected && verdict.acceptsWrites.value === true))
+    return `Writes${where} still succeed at the master, but a failover would lose them.`;
+  const successors = stopped.flatMap(({ master, replicas, limits, verdict, isOverdue }) => {
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
       ? !master.isAlive &&
         replicas.every(({ isAlive, info }) => isAlive && !info.get('durable_awaited_copies'))
       : !master.isAlive || master.isSuspected;
-    return isReplaced ? (verdict.successor ?? []) : [];
+    return isReplaced && !isOverdue ? (verdict.successor ?? []) : [];
   });
-  const until = successors.length === stopped.length ? ` until ${enumerated(successors)} has taken over` : '';
-  if (stopped.length === groups.length && (isCluster || groups.length === 1))
-    return `The ${isCluster ? 'cluster' : 'group'} accepts no writes${until}.`;
-  return `No writes are possible for ${namesOf(stopped, isCluster)}${until}.`;
+  const until =
+    successors.length === stopped.length
+      ? ` until ${enumerated(successors)} ${successors.length === 1 ? 'has' : 'have'} taken over`
+      : '';
+  return isWhole
+    ? `The ${isCluster ? 'cluster' : 'group'} accepts no writes${until}.`
+    : `No writes are possible${where}${until}.`;
 }
 
-function service({ groups, readings, served }: Scene, causes: readonly Cause[]): string {
-  const isCluster = readings.mode === 'cluster';
-  const isOne = !isCluster && groups.length === 1;
-  const serves = isCluster
-    ? 'The cluster is available'
-    : isOne
-      ? 'The group is available'
-      : 'All masters are available';
+/** Begins a sentence about a topology in which no master is known to refuse writes. */
+export function availability({ readings, groups }: Scene): string {
+  if (readings.mode === 'cluster') return 'The cluster is available';
+  return groups.length === 1 ? 'The group is available' : 'All masters are available';
+}
+
+function service(scene: Scene, causes: readonly Cause[]): string {
+  const { groups, readings } = scene;
+  const serves = availability(scene);
+  const unknown = groups.filter(({ master }) => master.answer === null);
+  const isOne = readings.mode !== 'cluster' && groups.length === 1;
+  const whereOf = (affected: Groups): string => (isOne ? '' : ` for ${namesOf(affected, scene)}`);
+  if (unknown.length > 0 && !scene.shell.isManaged)
+    return `The master${whereOf(unknown)} is running, but it is unknown whether it accepts writes.`;
+  if (causes.some(({ codes }) => codes.includes('wrong-master')))
+    return 'Writes succeed at a master, but not all clients are sent to the right one.';
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
-  if (endangered.length === 0) {
-    if (causes.some(({ codes }) => codes.includes('data-differ')))
-      return `${serves}, but a failover can change the data.`;
-    if (served === null) return `${serves}, and a failover would work now.`;
-    if (processNames(served.hanging).length > 1)
-      return 'The servers are running, but it is unknown whether clients can reach them.';
-    if (served.hanging.length > 0) return `${serves} through its other members.`;
-    if (causes.some(({ codes }) => codes.includes('machine-fault')))
-      return `${serves}, but a network link or a clock needs repair.`;
-    if (causes.some(({ codes, severity }) => codes.includes('member-trouble') && severity === 'at-risk'))
-      return `${serves}, but may not survive another failure.`;
-    return `${serves}, and can tolerate the loss of ${served.absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(readings, groups)}.`;
-  }
-  const where = isOne ? '' : ` for ${namesOf(endangered, isCluster)}`;
+  if (endangered.length === 0)
+    return causes.some(({ codes }) => codes.includes('data-differ'))
+      ? `${serves}, but a failover can change the data.`
+      : `${serves}, and a failover would work now.`;
   const isBlocked = endangered.some(({ verdict }) => verdict.obstacle !== null);
   const isUnsafe = endangered.some(({ verdict }) => verdict.risks.length > 0);
+  const where = whereOf(endangered);
   if (!isBlocked && !isUnsafe) return `${serves}, but it is unknown whether a failover would work${where}.`;
-  const hasFailed =
-    causes.some(({ isAbsence, codes }) => isAbsence || codes.includes('member-trouble')) ||
-    endangered.some(({ replicas }) => blameFaulty(replicas).length > 0);
-  if (served !== null && isOne && (hasFailed || isBlocked))
-    return `${serves}, but ${hasFailed ? 'cannot tolerate another failure' : 'cannot tolerate the loss of its master'}.`;
-  return `${serves}, but a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}.`;
+  const failover = `a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}`;
+  return endangered.some(({ master, electors }) => electors === 'sentinels' && master.isSuspected)
+    ? `The master is running, but clients that check the sentinels' opinion avoid it, and ${failover}.`
+    : `${serves}, but ${failover}.`;
 }
 
-/** Continues "the loss of any one member". */
-function zoneTolerance({ placements = [] }: Scene['readings'], groups: Scene['groups']): string {
-  const critical = criticalZones(placements).map(({ zone }) => zone);
-  if (critical.length > 0) return `, but not of the zone ${critical.join(' or ')}`;
-  // Shards that need the votes of other masters also depend on where those are.
-  return survivesAnyZone(placements) && groups.every(({ electors }) => electors === 'servers')
-    ? ' or zone'
-    : '';
-}
-
-function namesOf(groups: Scene['groups'], isCluster: boolean): string {
+export function namesOf(groups: Groups, { readings }: Scene): string {
+  const isCluster = readings.mode === 'cluster';
   if (groups.length > 3) return counted(groups.length, isCluster ? 'shard' : 'master');
-  return `${isCluster && groups[0].slotCount === undefined ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
+  const areRanges = isCluster && groups.every(({ isNamedShard }) => isNamedShard !== true);
+  return `${areRanges ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
 }

@@ -2,10 +2,11 @@
 import { formatDuration } from '../../format.js';
 import { certificateEnds } from '../certificates.js';
 import { allServers, type Observation, type Rule, type Scene } from './rule.js';
-import { advice } from './shell.js';
+import { advice } from '../advice/step.js';
 
 export const CERTIFICATE_RULES: readonly Rule[] = [endingCertificates, refusedTlsFiles];
 
+/** Long enough for a manual renewal. conf/alerts.yml has the same time. */
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
 function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Observation> {
@@ -14,7 +15,6 @@ function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Obs
     for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
       if (leftMs > CERTIFICATE_NOTICE_MS) continue;
       const directive = use === 'server' ? 'tls-cert-file' : `tls-${use}-cert-file`;
-      const isSentinel = member.answer.info.has('sentinel_masters');
       yield {
         code: 'certificate',
         severity: 'advice',
@@ -22,9 +22,7 @@ function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Obs
           leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
         members: [member.address],
         reason: `New connections fail without a valid ${directive}, including those of a failover. Renew the file.`,
-        commands: [
-          isSentinel && !shell.isServed ? shell.at(member, 'INFO', 'tls') : shell.renew(member, directive),
-        ],
+        commands: [shell.renew(member, directive)],
       };
     }
   }

@@ -1,18 +1,12 @@
 /** Findings about members that their clients keep busy or full. */
-import { formatDuration } from '../../format.js';
-import { numberIn, printable } from '../../reading/member-text.js';
-import { describeOverload } from '../overload.js';
-import { describeStall } from '../stall.js';
+import { numberIn } from '../../reading/member-text.js';
+import { MORE, type Shell } from '../advice/shell.js';
+import { advice, type Step } from '../advice/step.js';
 import type { Peer, Server } from '../topology.js';
-import { memoryHogOf, takesClients } from '../writes.js';
+import { memoryHogOf, raisedLimitBytes, takesClients } from '../writes.js';
 import { allServers, type Observation, type Rule, type Scene } from './rule.js';
-import { advice, MORE, type Shell, type Step } from './shell.js';
 
-/** The advised limit gives the operator time, and is likely to fit the machine. A small one needs room for the backlog too. */
-const MEMORY_GROWTH = 1.25;
-const SPARE_MEGABYTES = 2;
-
-export const CLIENT_RULES: readonly Rule[] = [overloadedServers, stalledCommands, busyMembers, fullMembers];
+export const CLIENT_RULES: readonly Rule[] = [busyMembers, fullMembers];
 
 /** Whether clients are the reason why this program, or the voters, get no answer from a member. */
 export function isOverloaded({ problem, answer }: Peer): boolean {
@@ -22,7 +16,7 @@ export function isOverloaded({ problem, answer }: Peer): boolean {
 
 /** The commands for a master that takes no writes because of its clients or its memory; null for any other cause. */
 export function relieve(master: Server, shell: Shell): Step[] | null {
-  if (master.problem?.kind === 'busy') return endScript(master, shell);
+  if (master.problem?.kind === 'busy') return shell.endScript(master);
   if (master.answer?.write?.code !== 'OOM')
     return isOverloaded(master) ? [shell.set(master, 'maxclients', MORE)] : null;
   const limitBytes = numberIn(master.info, 'maxmemory') ?? 0;
@@ -35,10 +29,16 @@ export function relieve(master: Server, shell: Shell): Step[] | null {
         ...shell.setNow(master, 'maxmemory-clients', '25%', 'Find those clients, and limit their buffers'),
       ];
     case 'scripts':
-      return [shell.at(master, 'SCRIPT', 'FLUSH')];
+      return [
+        advice('Empty the script cache. Clients must then load their scripts again:'),
+        shell.unblock(master, 'SCRIPT', 'FLUSH'),
+      ];
     case null:
       return master.answer.write.text.includes('maxmemory')
-        ? raiseMemory(master, limitBytes, shell)
+        ? [
+            advice('Delete keys, or, only for a cache, let it evict them with maxmemory-policy allkeys-lru.'),
+            ...shell.raiseMemory(master, raisedLimitBytes(master)),
+          ]
         : [
             advice('The process is near the limit of its machine or container. Delete keys, or add memory.'),
             shell.at(master, 'INFO', 'memory'),
@@ -46,67 +46,9 @@ export function relieve(master: Server, shell: Shell): Step[] | null {
   }
 }
 
-function raiseMemory(master: Server, limitBytes: number, shell: Shell): Step[] {
-  const neededBytes = Math.max(limitBytes, numberIn(master.info, 'used_memory') ?? 0);
-  const megabytes = Math.ceil((neededBytes * MEMORY_GROWTH) / 2 ** 20) + SPARE_MEGABYTES;
-  return [
-    advice('Delete keys, or let a cache evict them with CONFIG SET maxmemory-policy allkeys-lru.'),
-    ...shell.setNow(
-      master,
-      'maxmemory',
-      `${megabytes}mb`,
-      'If the machines have enough memory, raise the limit',
-    ),
-  ];
-}
-
-function endScript(server: Peer, shell: Shell): Step[] {
-  return shell.isServed ? [] : ['SCRIPT', 'FUNCTION'].map((kind) => shell.at(server, kind, 'KILL'));
-}
-
-function* overloadedServers({ readings }: Scene): Iterable<Observation> {
-  for (const [address, overload] of readings.overloads ?? []) {
-    const age = formatDuration(Math.max(0, readings.timeMs - overload.sinceMs));
-    const outlook =
-      overload.cause === 'queue'
-        ? 'A failover would not help. Reduce that load, or spread it over more shards.'
-        : 'The group waits for it up to --busy-timeout.';
-    yield {
-      code: 'overloaded',
-      severity: 'advice',
-      title: 'A server is overloaded',
-      members: [address],
-      reason: printable(
-        `Its clients wait, because ${describeOverload(overload)}. That began ${age} ago. ${outlook}`,
-      ),
-      commands: [],
-    };
-  }
-}
-
-function* stalledCommands({ readings }: Scene): Iterable<Observation> {
-  for (const [address, stall] of readings.stalls ?? []) {
-    if (readings.overloads?.get(address)?.cause === 'command') continue;
-    const age = formatDuration(Math.max(0, readings.timeMs - stall.sinceMs));
-    const outlook = stall.outcome === 'running' ? ' Its member restarts it unless the command ends.' : '';
-    yield {
-      code: 'stalled-command',
-      severity: 'advice',
-      title: 'A command has stalled a server',
-      members: [address],
-      reason: printable(
-        `The server ${describeStall(stall)}. That began ${age} ago.${outlook} Fix that client, or split the work into smaller commands.`,
-      ),
-      commands: [],
-    };
-  }
-}
-
-function* busyMembers({ readings, topology, shell }: Scene): Iterable<Observation> {
+function* busyMembers({ topology, shell }: Scene): Iterable<Observation> {
   for (const server of allServers(topology)) {
-    if (readings.overloads?.has(server.address) === true) continue;
-    if (server.problem?.kind !== 'busy' || readings.stalls?.get(server.address)?.outcome === 'running')
-      continue;
+    if (server.problem?.kind !== 'busy' || server.problem.isReported === true) continue;
     yield {
       code: 'stalled-command',
       severity: 'advice',
@@ -114,7 +56,7 @@ function* busyMembers({ readings, topology, shell }: Scene): Iterable<Observatio
       members: [server.address],
       reason:
         'Its log names the script and the client. A script that has written cannot be killed: wait, or restart the server.',
-      commands: endScript(server, shell),
+      commands: shell.endScript(server),
     };
   }
 }
@@ -123,15 +65,15 @@ function* fullMembers({ topology, shell }: Scene): Iterable<Observation> {
   const servers = new Set<Peer>(allServers(topology));
   for (const member of [...servers, ...topology.sentinels]) {
     if (!isOverloaded(member) || member.problem?.kind === 'busy') continue;
-    const victims = shell.isServed
+    const victims = shell.isManaged
       ? 'The members still reach it.'
       : 'Replicas and sentinels cannot reconnect either.';
     yield {
       code: 'too-many-clients',
       severity: 'advice',
-      title: servers.has(member) ? 'A server refuses new clients' : 'A sentinel refuses new clients',
+      title: servers.has(member) ? 'A server has reached maxclients' : 'A sentinel has reached maxclients',
       members: [member.address],
-      reason: `It has reached maxclients or ulimit -n. ${victims} Stop the application that leaks connections, or raise the limit.`,
+      reason: `It refuses new clients, and ulimit -n may be the real limit. ${victims} Stop the application that leaks connections, or raise the limit.`,
       commands: servers.has(member) ? [shell.set(member, 'maxclients', MORE)] : [],
     };
   }

@@ -2,19 +2,23 @@
 import type { CheckResult } from '../../../../failover/checks.js';
 import { fileCheck } from '../election.js';
 import { orderCheck } from '../sentinel-election.js';
-import { isPingRefused, viewOf } from '../sentinel-views.js';
+import type { Shell } from '../advice/shell.js';
+import { advice, inWords, type Step } from '../advice/step.js';
+import { setAuthPass } from '../diagnoses/sentinel-logins.js';
+import { answers, fact } from '../facts/fact.js';
 import { isVedette, type Group, type Peer } from '../topology.js';
-import { refusesPing } from '../writes.js';
-import { addressesOf, allServers, blame, type Observation, type Rule, type Scene } from './rule.js';
-import { advice, type Shell, type Step } from './shell.js';
+import { capitalized } from '../../format.js';
+import {
+  addressesOf,
+  allServers,
+  blame,
+  effectsAt,
+  type Observation,
+  type Rule,
+  type Scene,
+} from './rule.js';
 
-export const EVIDENCE_RULES: readonly Rule[] = [
-  risks,
-  unchecked,
-  refusedOrders,
-  refusedLogins,
-  unwritableFiles,
-];
+export const EVIDENCE_RULES: readonly Rule[] = [risks, unchecked, refusedOrders, unwritableFiles];
 
 const RIGHTS_OF_THIS_PROGRAM = [
   '+info',
@@ -30,7 +34,7 @@ const RIGHTS_OF_SENTINELS = ['+info', '+multi', '+exec', '+slaveof', '+config|re
 
 function* risks({ groups, shell }: Scene): Iterable<Observation> {
   for (const { code, title, text, members, fix, causedBy } of groups.flatMap((group) => group.risks)) {
-    const reason = `The cause: ${text}.`;
+    const reason = `${capitalized(text)}.`;
     yield {
       code,
       severity: 'at-risk',
@@ -49,14 +53,14 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
     const problem = members.find((member) => member.answer === null)?.problem;
     const cause =
       problem?.kind === 'denied'
-        ? "This tool's credentials are rejected."
+        ? 'The login of this command is refused.'
         : problem
-          ? `This tool gets no answer (${problem.text}).`
-          : "This tool's user lacks permissions, or the commands are renamed.";
+          ? `This command gets no answer (${problem.text}).`
+          : "This command's user lacks permissions, or the commands that it needs are renamed.";
     yield {
       code: 'unchecked',
       severity: 'at-risk',
-      title: `Could not check ${text}`,
+      title: `It is unknown ${text}`,
       members: addressesOf(members),
       reason: isOutdated ? 'The group has changed during the check.' : cause,
       commands: isOutdated
@@ -64,11 +68,12 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
         : members.map((member) =>
             member.answer === null
               ? shell.at(member, 'PING')
-              : shell.inWords(
+              : inWords(
                   `Grant that user the permissions ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
                   shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
                 ),
           ),
+      evidence: members.map(answers),
       causedBy: members.map((member) => blame(member)),
     };
   }
@@ -89,8 +94,8 @@ export function mendOrders(
 function mendOrder({ code }: CheckResult, sentinel: Peer, name: string, replica: Peer, shell: Shell): Step[] {
   if (code === 'denied')
     return [
-      shell.inWords(
-        `At ${replica.address}, grant the sentinels' user the permissions ${RIGHTS_OF_SENTINELS.join(' ')}.`,
+      inWords(
+        `At every server, grant the sentinels' user the permissions ${RIGHTS_OF_SENTINELS.join(' ')}.`,
         shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS),
       ),
     ];
@@ -98,67 +103,44 @@ function mendOrder({ code }: CheckResult, sentinel: Peer, name: string, replica:
   if (code !== 'unknown-command') return [];
   const command = isVedette(sentinel) ? 'SLAVEOF' : 'COMMAND';
   return [
-    shell.inWords(
-      'Tell each sentinel the new name of the command, with its setting rename-command.',
+    inWords(
+      'Give each sentinel the new name with "sentinel rename-command", or remove the rename-command of the servers.',
       shell.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME'),
     ),
   ];
 }
 
-function setAuthPass(sentinel: Peer, name: string, shell: Shell): Step {
-  return shell.inWords(
-    `Set auth-pass at ${sentinel.address} to the password of the servers.`,
-    shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', 'PASSWORD'),
-  );
-}
-
 function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observation> {
   if (readings.mode === 'cluster') return;
-  for (const { name, voters, replicas } of groups) {
-    for (const sentinel of voters) {
+  for (const { name, voters, replicas, electors } of groups) {
+    for (const sentinel of electors === 'sentinels' ? voters : []) {
       for (const replica of replicas) {
         const check = orderCheck(sentinel, name, replica);
         if (check === null || (check.code !== 'denied' && check.code !== 'unknown-command')) continue;
+        const isUncertain = check.code === 'unknown-command' && !isVedette(sentinel);
+        const condition = isUncertain
+          ? 'Unless the sentinels know the new name, which they do not show, it'
+          : 'So it';
         yield {
           code: 'order-refused',
           severity: 'advice',
-          title: "A replica would reject a sentinel's commands",
+          title:
+            check.code === 'denied'
+              ? "The sentinels' ACL user may not promote a replica"
+              : 'A replica has renamed or disabled a command that sentinels need',
           members: [replica.address],
-          reason: `The cause: ${check.reason}. It can neither be promoted nor follow a new master.`,
+          reason: `${capitalized(check.reason)}. ${condition} can neither be promoted nor follow a new master.`,
+          evidence: [
+            fact(
+              `${replica.address} accepts a promotion by ${sentinel.address}`,
+              isUncertain ? null : false,
+              check.reason,
+            ),
+          ],
           commands: mendOrder(check, sentinel, name, replica, shell),
+          explains: isUncertain ? effectsAt([replica], 'unchecked') : undefined,
         };
       }
-    }
-  }
-}
-
-/** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
-const LONGEST_ELECTION_MS = 30_000;
-
-/** The servers of a group that refuse the login of a sentinel. */
-export function refusingLogin(sentinel: Peer, { name, master, replicas }: Group): Peer[] {
-  const view = viewOf(sentinel, name);
-  if (view === undefined) return [];
-  const refusing = replicas.filter(
-    (replica) => orderCheck(sentinel, name, replica)?.code === 'login-refused',
-  );
-  const mayHaveLackedReplicas = master.info.has('durable_state') && refusing.length === 0;
-  const isRefused = isPingRefused(view.fields, mayHaveLackedReplicas ? LONGEST_ELECTION_MS : undefined);
-  return master.answer !== null && isRefused && !refusesPing(master) ? [master, ...refusing] : refusing;
-}
-
-function* refusedLogins({ groups, shell }: Scene): Iterable<Observation> {
-  for (const group of groups) {
-    for (const sentinel of group.voters.filter((voter) => refusingLogin(voter, group).length > 0)) {
-      yield {
-        code: 'passwords-differ',
-        severity: 'advice',
-        title: 'Passwords differ',
-        members: [sentinel.address],
-        reason: 'Servers refuse this sentinel, as they do if its auth-pass or auth-user is wrong.',
-        commands: [setAuthPass(sentinel, group.name, shell)],
-        setting: 'auth-pass',
-      };
     }
   }
 }
@@ -180,9 +162,9 @@ function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Observat
     yield {
       code: 'unwritable-file',
       severity: 'advice',
-      title: 'A member cannot save its file',
+      title: 'A voter cannot save its file',
       members: [member.address],
-      reason: `The cause: ${check.reason}. It can neither vote nor change its role. Repair its disk.`,
+      reason: `It can neither vote nor change its role (${check.reason}). Repair its disk, or the permissions of that file and its directory.`,
       commands: [shell.at(member, words)],
     };
   }

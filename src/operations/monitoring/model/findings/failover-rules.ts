@@ -1,11 +1,16 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
-import { listed } from '../../format.js';
+import { capitalized, listed } from '../../format.js';
+import { startOf } from '../advice/restarts.js';
+import { PASSWORD, type Shell } from '../advice/shell.js';
+import { advice, inWords, type Step } from '../advice/step.js';
+import { sentinelLogin } from '../facts/logins.js';
 import { canLogIn, fileProblem, linkCheck } from '../election.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
 import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
 import { isOverloaded, relieve } from './client-rules.js';
-import { mendOrders, refusingLogin } from './evidence-rules.js';
+import { mendOrders } from './evidence-rules.js';
+import { describeAbsence, describeDenial } from './member-rules.js';
 import {
   allServers,
   blame,
@@ -15,7 +20,6 @@ import {
   type Rule,
   type Scene,
 } from './rule.js';
-import { PASSWORD, type Shell, type Step } from './shell.js';
 
 export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
 
@@ -24,19 +28,32 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
   const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
     const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
-    const subject = mode === 'cluster' ? 'node' : shell.isServed ? 'server' : 'sentinel';
-    const option = subject === 'sentinel' ? '--sentinel-password' : '--password';
-    const advice = problems.some(({ kind }) => kind === 'denied') ? ` Give the password with ${option}.` : '';
-    const isStopped = shell.isServed && problems.every(({ kind }) => kind === 'refused');
+    const subject = mode === 'cluster' ? 'node' : shell.isManaged ? 'server' : 'sentinel';
+    const denial = problems.find(({ kind }) => kind === 'denied');
+    if (denial !== undefined && !shell.isManaged) {
+      // It runs, so nothing shows an outage.
+      yield {
+        code: 'unchecked',
+        severity: 'at-risk',
+        members: seeds,
+        ...describeDenial(denial, subject === 'sentinel'),
+      };
+      return;
+    }
+    const isStopped = shell.isManaged && problems.every(({ kind }) => kind === 'refused');
+    const mayNeedTls = problems.some(({ isDropped }) => isDropped === true);
+    const step = mayNeedTls
+      ? 'If that is a TLS port, run this command with --tls.'
+      : `Check the address, and start the ${subject} if it has stopped. If others are running, name one of those.`;
     yield {
       code: 'no-answer',
       severity: 'down',
       title: `No ${subject} answers`,
       members: seeds,
-      reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,
+      reason: [...new Set(problems.map(describeAbsence))].join(' '),
       commands: isStopped
         ? seeds.map((address) => shell.start({ address }, 'server'))
-        : seeds.map((address) => shell.at({ address }, 'PING')),
+        : seeds.map((address) => inWords(step, shell.at({ address }, 'PING'))),
       causedBy: isStopped ? [{ address: null, codes: ['member-down'] }] : [],
     };
     return;
@@ -51,7 +68,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
     members: [sentinel.address],
     reason: 'Clients that ask the sentinels find no master.',
     commands: [
-      shell.inWords(
+      inWords(
         'Give each sentinel the address of the master, with SENTINEL MONITOR.',
         shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM'),
       ),
@@ -62,32 +79,32 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
 function* masterDown(scene: Scene): Iterable<Observation> {
   const { groups, shell } = scene;
   for (const group of groups) {
-    const { master, replicas, verdict } = group;
-    if (verdict.outage === null) continue;
+    const { master, replicas, verdict, outageTitle } = group;
+    if (verdict.outage === null || outageTitle === null) continue;
     const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
     yield {
       code: 'master-down',
       severity: 'down',
-      title: 'A master accepts no writes',
+      title: outageTitle,
       members: [master.address],
-      reason: `The cause: ${verdict.outage}.`,
+      reason: master.isAlive ? `${capitalized(verdict.outage)}.` : describeAbsence(master.problem),
+      evidence: [verdict.acceptsWrites],
       commands:
-        stopped.length > 0
-          ? stopped.map((server) => shell.start(server, 'server'))
-          : (relieve(master, shell) ?? unblock(master, replicas, shell)),
+        relieve(master, shell) ??
+        (stopped.length > 0 && (!master.isAlive || lacksReplicas(master))
+          ? stopped.map((server) => startOf(server, scene))
+          : unblock(master, replicas, shell)),
       causedBy: blamesForOutage(group, scene),
     };
   }
 }
 
 function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
-  const { master, replicas, voters } = group;
+  const { master, replicas } = group;
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
       .filter(({ isLinked }) => isLinked !== true)
       .map((each) => blame(each, 'broken-replication'));
-  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(master));
-  if (refused.length > 0) return refused.map((voter) => blame(voter, 'passwords-differ'));
   // Room for more clients would not end this outage.
   if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
@@ -99,24 +116,43 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
 /** The commands for a master that runs, and that an order of the operator may keep from writing. */
 function unblock(master: Server, replicas: readonly Server[], shell: Shell): Step[] {
   if (demandsTooManyReplicas(master, replicas))
-    return [shell.at(master, 'CONFIG', 'SET', 'min-replicas-to-write', replicas.length - 1)];
-  return [
-    master.answer?.write?.code === 'TIMEOUT'
-      ? shell.at(master, 'CLIENT', 'UNPAUSE')
-      : shell.at(master, 'INFO'),
-  ];
+    return shell.setNow(
+      master,
+      'min-replicas-to-write',
+      replicas.length - 1,
+      'Add replicas, or lower it at every server',
+    );
+  if (master.answer?.write?.code === 'TIMEOUT')
+    return [
+      advice('Unless a switchover or a migration is running, end the pause:'),
+      shell.unblock(master, 'CLIENT', 'UNPAUSE'),
+    ];
+  if (master.answer?.write?.code === 'MISCONF')
+    return [
+      advice('Free space on its disk, or fix the permissions of its directory. Its log has the error.'),
+      shell.at(master, 'INFO', 'persistence'),
+    ];
+  return [shell.at(master, 'INFO')];
 }
 
-function* uncoveredSlots({ topology, shell }: Scene): Iterable<Observation> {
+/** A node that does not answer may have the keys of a slot. */
+function slotSteps({ topology, shell }: Scene): Step[] {
+  const nodes = allServers(topology);
+  return shell.isManaged || nodes.every(({ answer }) => answer !== null)
+    ? shell.fixSlots(nodes[0])
+    : [advice('Bring back the nodes that do not answer, and check again.')];
+}
+
+function* uncoveredSlots(scene: Scene): Iterable<Observation> {
+  const { topology } = scene;
   if (topology.uncovered.length === 0) return;
-  const [node] = allServers(topology).filter(({ answer }) => answer !== null);
   yield {
     code: 'uncovered-slots',
     severity: 'down',
-    title: 'Slots have no master',
+    title: 'Some slots are not covered by any master',
     members: [],
-    reason: `No node serves the keys of ${listed(topology.uncovered)}.`,
-    commands: [shell.manager('fix', node.address)],
+    reason: `No node serves the slots ${listed(topology.uncovered)}.`,
+    commands: slotSteps(scene),
   };
 }
 
@@ -132,7 +168,7 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
     if (replicaObstacle === null) continue;
     const common = { severity: 'at-risk', members: [master.address] } as const;
     if (replicas.length === 0) {
-      const reason = 'No server can take over, and there is only one copy of the data.';
+      const reason = 'No replica is connected or known, so none can take over.';
       yield {
         ...common,
         code: 'no-replica',
@@ -148,12 +184,23 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
     yield {
       ...common,
       code: 'no-successor',
-      title: 'No replica can take over',
-      reason: `The cause: ${replicaObstacle}.`,
+      title: titleOfObstacle(replicas),
+      reason: `A failover would pass over ${replicaObstacle}.`,
       commands: commands.length > 0 ? commands : [shell.addReplica(master)],
       causedBy: blames.length > 0 ? blames : blameFaulty([...replaced, ...absentVoters(group)]),
     };
   }
+}
+
+function titleOfObstacle(replicas: readonly Candidate[]): string {
+  const running = replicas.filter((replica) => replica.answer !== null && !isGettingData(replica));
+  const areAll = (test: (replica: Candidate) => boolean): boolean =>
+    running.length > 0 && running.every(test);
+  if (areAll(({ facts, info }) => facts.priority === 0 && !info.has('replica_dataset')))
+    return 'The setting replica-priority 0 keeps the replicas from taking over';
+  return areAll(({ answer }) => answer?.cluster?.myself.flags.has('nofailover') === true)
+    ? 'The setting cluster-replica-no-failover prevents a failover'
+    : 'No replica can take over';
 }
 
 /** A witness votes in the elections of the servers too. */
@@ -165,15 +212,25 @@ function absentVoters({ voters, limits }: Group): Peer[] {
 function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
   const { master, voters } = group;
   // A replica that refuses the sentinels is suspected too, so this comes first.
-  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(replica));
+  const refused = voters.filter((voter) => sentinelLogin(voter, group, replica).value === false);
+  // The diagnosis is about the sentinels or about the replica.
   if (refused.length > 0 && replica.facts.priority !== 0)
-    return refused.map((voter) => blame(voter, 'passwords-differ'));
+    return [{ address: null, codes: ['passwords-differ'], setting: 'auth-pass' }];
   if (isGettingData(replica)) return [blame(replica, 'broken-replication')];
   if (blameFaulty([replica]).length > 0 || replica.facts.priority === 0) return [blame(replica)];
   if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
-  return [blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file')];
+  return [
+    blame(
+      replica,
+      'broken-replication',
+      'order-refused',
+      'passwords-differ',
+      'unwritable-file',
+      'disagreement',
+    ),
+  ];
 }
 
 function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
@@ -181,11 +238,13 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
   // Such a replica needs its master. Without the master the operator can only give up the data.
-  if (facts.isUnsynchronised === true)
-    return [master.isAlive ? shell.at(replica, 'INFO', 'replication') : shell.start(master, 'server')];
+  if (facts.isUnsynchronised === true) return [shell.at(replica, 'INFO', 'replication')];
   // These report the priority 0, whatever their setting is.
   if (isGettingData(replica) || info.has('replica_dataset'))
     return [shell.at(replica, 'INFO', 'replication')];
+  // Its promotion would lose the data that it lacks.
+  const isBarred = facts.priority === 0 || replica.answer?.cluster?.myself.flags.has('nofailover') === true;
+  if (isBarred && facts.dataGeneration === 0) return [shell.at(replica, 'INFO', 'replication')];
   if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
   if (replica.answer?.cluster?.myself.flags.has('nofailover')) {
     return [shell.set(replica, 'cluster-replica-no-failover', 'no')];
@@ -204,8 +263,8 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
 }
 
-function* openSlots({ topology, shell }: Scene): Iterable<Observation> {
-  const open = allServers(topology).flatMap(({ address, answer }) => {
+function* openSlots(scene: Scene): Iterable<Observation> {
+  const open = allServers(scene.topology).flatMap(({ address, answer }) => {
     const { migrating = [], importing = [] } = answer?.cluster?.myself ?? {};
     return [...migrating, ...importing].map(([slot]) => ({ address, slot }));
   });
@@ -213,9 +272,9 @@ function* openSlots({ topology, shell }: Scene): Iterable<Observation> {
   yield {
     code: 'open-slot',
     severity: 'advice',
-    title: `Open slots: ${listed([...new Set(open.map(({ slot }) => String(slot)))])}`,
+    title: 'A slot migration has left open slots',
     members: open.map(({ address }) => address),
-    reason: 'A slot migration is unfinished. If none is running, complete it.',
-    commands: [shell.manager('fix', open[0].address)],
+    reason: `It has not finished for slot ${listed([...new Set(open.map(({ slot }) => String(slot)))])}. If it is still running, wait for it.`,
+    commands: slotSteps(scene),
   };
 }

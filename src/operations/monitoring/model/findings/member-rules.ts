@@ -1,11 +1,14 @@
-/** Findings about single members: down, not reachable, of another opinion. */
-import { processNames } from '../served-members.js';
-import { fieldsOfValue } from '../../../../client/info.js';
-import { OLD_RELEASE } from '../../../../base/config/version.js';
-import { enumerated } from '../../format.js';
-import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
+/** Findings about single instances: down, not reachable, of another opinion. */
+import { addressIn, partsOf } from '../../reading/member-text.js';
+import type { Problem } from '../../reading/reading.js';
+import { startOf } from '../advice/restarts.js';
+import type { Shell } from '../advice/shell.js';
+import { advice, type Step } from '../advice/step.js';
+import { answers } from '../facts/fact.js';
+import { replicationLink } from '../facts/links.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
-import type { Peer } from '../topology.js';
+import type { Peer, Server } from '../topology.js';
+import { keyCount } from '../writes.js';
 import { isOverloaded } from './client-rules.js';
 import {
   allServers,
@@ -16,26 +19,58 @@ import {
   type Rule,
   type Scene,
 } from './rule.js';
-import { isLoopback } from './sentinel-file-rules.js';
-import { advice, PASSWORD, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
-/** A master keeps listing the replica on a machine without power, whose address may fail immediately with "No route to host". */
-const DEAD_LINK_SECONDS = 3;
+export const MEMBER_RULES: readonly Rule[] = [absentMembers, disagreements, brokenReplication];
 
-export const MEMBER_RULES: readonly Rule[] = [
-  absentMembers,
-  silentPorts,
-  hangingMembers,
-  otherLists,
-  disagreements,
-  brokenReplication,
-  oldReleases,
-];
+/** What this program has seen of an instance that is down, in sentences. */
+export function describeAbsence(problem: Problem | null): string {
+  if (problem === null) return 'No answer has come from there.';
+  if (problem.isUnresolved === true)
+    return 'The name server does not answer this machine, so the process may still be working.';
+  if (problem.isDropped === true) return 'Connections are accepted, and then closed without a reply.';
+  if (problem.kind === 'refused') return `Connecting fails (${problem.text}).`;
+  if (problem.kind !== 'silent') return `It cannot be read (${problem.text}).`;
+  return problem.isReached === true
+    ? `Connections are accepted but get ${problem.text}, so the process hangs or a slow command keeps it busy.`
+    : `There is ${problem.text}, so the process hangs, or the machine is down or cut off.`;
+}
 
-export const LIST_SETTING = '--members';
+/** Why an instance refuses this program, with the step. */
+export function describeDenial(
+  { denial, text }: Problem,
+  isSentinel: boolean,
+): Pick<Observation, 'title' | 'reason' | 'commands'> {
+  const subject = isSentinel ? 'A sentinel' : 'A server';
+  const reason = `The reply is "${text.replace(/\.$/, '').split(/(?<=\.) /)[0]}".`;
+  const step = (title: string, sentence: string) => ({ title, reason, commands: [advice(sentence)] });
+  switch (denial) {
+    case 'unknown-command':
+      return step(
+        `${subject} has renamed or disabled a command for monitoring`,
+        'Remove that rename-command, and restrict the command with ACL rules instead.',
+      );
+    case 'permission':
+      return step(
+        "This command's ACL user lacks a permission",
+        'Grant it the permissions in docs/reference/security.md.',
+      );
+    case 'protected-mode':
+      return step(
+        `${subject} is in protected mode, and refuses other machines`,
+        'Give it a password, or set "protected-mode no" behind a firewall.',
+      );
+    case 'password':
+    case undefined:
+      return step(
+        `${subject} refuses this command's password`,
+        `Give the password with ${isSentinel ? '--sentinel-password' : '--password'}.`,
+      );
+  }
+}
 
-function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
+function* absentMembers(scene: Scene): Iterable<Observation> {
+  const { readings, topology, groups, shell } = scene;
   // Other findings tell of these.
   const told = new Set(
     groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id, address }) => id || address)),
@@ -46,178 +81,58 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
     const { problem, isAlive, isSuspected } = member;
     if (isOverloaded(member)) continue;
     const isSentinel = sentinels.has(member);
-    const common = { severity: 'advice', members: [member.address] } as const;
+    const common = { severity: 'advice', members: [member.address], evidence: [answers(member)] } as const;
     const announce = isSentinel
       ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']
       : ['CONFIG', 'SET', `${serverPrefix}-ip`];
     if (problem?.kind === 'denied') {
-      const option = isSentinel ? '--sentinel-password' : '--password';
-      // If all refuse, the password of this program is the wrong one.
-      const isOdd = (isSentinel ? topology.sentinels : allServers(topology)).some(
-        ({ answer }) => answer !== null,
-      );
-      const correction = isSentinel
-        ? setSentinelPassword(member, shell)
-        : shell.set(member, 'requirepass', PASSWORD);
-      yield {
-        ...common,
-        code: 'no-access',
-        title: "Members reject this tool's credentials",
-        reason: `They reply "${problem.text}" Give the password with ${option}.${isOdd ? ' If theirs differs from the others, set it.' : ''}`,
-        commands: isOdd ? [correction] : [],
-      };
+      yield { ...common, code: 'no-access', ...describeDenial(problem, isSentinel) };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
-      if (!isSentinel) continue;
-      yield {
-        ...common,
-        code: 'passwords-differ',
-        title: 'Passwords differ',
-        reason: 'This sentinel refuses the others, as it does if its password is not their sentinel-pass.',
-        commands: [setSentinelPassword(member, shell)],
-      };
+      // The diagnoses of the logins have the cause.
+      continue;
     } else if (isAlive && problem?.isReached === true) {
       yield {
         ...common,
         code: 'stalled-command',
-        title: 'A member responds slowly',
-        reason: `It accepts connections, but gives ${problem.text}. Slow commands keep it busy, or its machine is overloaded.`,
+        title: 'An instance responds slowly',
+        reason: `It accepts connections, but gives ${problem.text}. Slow commands may keep it busy, or its machine may be overloaded.`,
         commands: isSentinel ? [] : [shell.at(member, 'SLOWLOG', 'GET')],
       };
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
-      const from =
-        problem === null ? 'Most voters do not reach it' : `This tool cannot reach it (${problem.text})`;
-      const remedy =
-        isLoopback(member.address) &&
-        groups.some(
-          ({ electors, master, voters }) =>
-            electors === 'sentinels' &&
-            (isSentinel || member === master) &&
-            [master, ...voters].some(({ address }) => !isLoopback(address)),
-        )
-          ? 'A sentinel announces a loopback address if its line "sentinel monitor" has one. Check that line on each machine.'
-          : 'Check the firewall, and the address and port that it announces.';
       yield {
         ...common,
         code: 'unreachable-address',
-        title: 'An announced address cannot be reached',
-        reason: `${from}, although it is running. ${remedy}`,
-        commands: [shell.announce(member, announce)],
+        ...describeUnreachable(member),
+        commands: [
+          problem?.isDropped === true && !shell.isManaged
+            ? advice('If that is a TLS port, run this command with --tls.')
+            : shell.announce(member, announce),
+        ],
       };
     } else if (!isAlive && !told.has(member.id || member.address)) {
-      const remedy =
-        problem?.kind !== 'silent'
-          ? 'Start it on its host.'
-          : problem.isReached === true
-            ? 'It accepts connections, so a slow command keeps it busy or its process hangs. Wait, or restart it.'
-            : 'Its process hangs, or its host is down or cut off. If it does not run, start it on its host.';
       yield {
         ...common,
         code: 'member-down',
         title: isSentinel ? 'A sentinel is down' : 'A server is down',
-        reason: `The cause: ${problem?.text ?? 'it does not answer'}. ${remedy}`,
-        commands: [shell.start(member, isSentinel ? 'sentinel' : 'server')],
+        reason: describeAbsence(problem),
+        commands: [isSentinel ? shell.start(member, 'sentinel') : startOf(member, scene)],
       };
     }
   }
 }
 
-/** The port for Sentinel clients is all that this program sees of a witness. Of other members it matters only to those clients. */
-function* silentPorts({ topology: { ports = [] }, shell, served }: Scene): Iterable<Observation> {
-  for (const port of ports) {
-    const member = served?.all.find(({ parts }) => parts.includes(port));
-    if (port.problem === null || member === undefined) continue;
-    const common = { members: [port.address], reason: `The cause: ${port.problem.text}.` };
-    if (member.state === 'ready') {
-      yield {
-        ...common,
-        code: 'unreachable-address',
-        severity: ports.some(({ answer }) => answer !== null) ? 'advice' : 'at-risk',
-        title: 'The port for Sentinel clients does not answer',
-        commands: [
-          advice(`Check the firewall for port ${partsOf(port.address).port}. Other clients do not need it.`),
-        ],
-      };
-    } else if (member.isWitness && !port.isAlive) {
-      const commands = [shell.start(port, 'server')];
-      yield { ...common, code: 'member-down', severity: 'advice', title: 'A witness is down', commands };
-    }
-  }
-}
-
-/** The server of such a member still takes part in a failover, so no other rule notices it. */
-function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
-  const hanging = served?.hanging ?? [];
-  if (hanging.length === 0) return;
-  const names = enumerated(processNames(hanging));
-  const ports = enumerated([...new Set(hanging.map(({ reportPort }) => String(reportPort)))]);
-  const common = {
-    code: 'member-trouble',
-    severity: 'at-risk',
-    members: hanging.map(({ parts }) => parts[0].address),
-  } as const;
-  const isUnproven = served?.roster.members.every(({ state }) => state === 'silent') === true;
-  const otherWay = isUnproven
-    ? [
-        advice(
-          `No member has answered. For instances that \`vedette serve\` does not run, use --${readings.mode} HOST:PORT.`,
-        ),
-      ]
-    : [];
-  yield processNames(hanging).length === 1
-    ? {
-        ...common,
-        title: `The process \`vedette serve\` of ${names} does not answer`,
-        reason:
-          `Another of its ports answers, so that process hangs, or its port ${ports} is blocked. ` +
-          'A process that hangs serves no client, and does not restart its server.',
-        commands: [
-          ...otherWay,
-          advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not exit.`),
-        ],
-      }
-    : {
-        ...common,
-        title: `The processes \`vedette serve\` of ${names} do not answer`,
-        reason: `Other ports of theirs answer. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
-        commands: [
-          ...otherWay,
-          advice(
-            'Retry with a longer --timeout. Restart only a member that serves no client, and one at a time.',
-          ),
-        ],
-      };
-}
-
-function* otherLists({ served }: Scene): Iterable<Observation> {
-  const lists = served?.roster.otherLists;
-  if (lists === undefined) return;
-  const names = enumerated(lists.members);
-  const listed = lists.members.filter((name) => !lists.unlisted.includes(name));
-  const corrections = [
-    ...(listed.length === 0 ? [] : [`restart ${enumerated(listed)} with ${lists.usual}`]),
-    ...(lists.unlisted.length === 0 ? [] : [`stop ${enumerated(lists.unlisted)}`]),
-  ];
-  yield {
-    code: 'settings-differ',
-    severity: 'at-risk',
-    title: `${names} ${lists.members.length === 1 ? 'has' : 'have'} a different member list`,
-    members: lists.members,
-    reason: `${lists.text} The others have ${lists.usual}.`,
-    commands: [
-      advice(`If that is a mistake, ${corrections.join(', and ')}.`),
-      advice(
-        'If you are changing the list, restart each member that has the old one with the new one, one by one.',
-      ),
-    ],
-    setting: LIST_SETTING,
+function describeUnreachable({ problem, answer, isSuspected }: Peer): Pick<Observation, 'title' | 'reason'> {
+  if (problem === null)
+    return { title: 'Most voters do not reach a running instance', reason: 'It answers this command.' };
+  if (answer !== null || isSuspected)
+    return {
+      title: 'An instance announces an address that cannot be reached',
+      reason: `It is running, but connecting there fails (${problem.text}).`,
+    };
+  return {
+    title: 'This command cannot reach an announced address',
+    reason: `Other instances hear from its owner, but connecting from this machine fails (${problem.text}).`,
   };
-}
-
-function setSentinelPassword(sentinel: Peer, shell: Shell): Step {
-  return shell.inWords(
-    `Give ${sentinel.address} the password of the other sentinels.`,
-    shell.change(sentinel, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD'),
-  );
 }
 
 /** The sentinels reach such a member, so its address is not the cause of their suspicion. */
@@ -228,33 +143,24 @@ function repliesWithErrors({ address }: Peer, groups: Scene['groups']): boolean 
     .some((fields) => addressIn(fields) === address && isPingRefused(fields));
 }
 
-/** Whether a master has a working replica that announces this address. */
-function isLinkedUnder({ address, problem }: Peer, groups: Scene['groups']): boolean {
-  const { host, port } = partsOf(address);
-  const start = `ip=${host},port=${port},state=online,`;
-  return groups.some(({ master: { answer } }) => {
-    if (answer === null || answer.atMs < (problem?.sinceMs ?? 0)) return false;
-    const line = [...answer.info.values()].find((value) => value.startsWith(start));
-    // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
-    const silentSeconds =
-      problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
-    return line !== undefined && (numberIn(fieldsOfValue(line), 'lag') ?? Infinity) + 1 < silentSeconds;
-  });
+function isLinkedUnder(replica: Peer, groups: Scene['groups']): boolean {
+  return groups.some(({ master }) => replicationLink(master, replica).value === true);
 }
 
 function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
-  const finding = (member: Peer, command: Step): Observation => ({
+  const finding = (member: Peer, title: string, commands: readonly Step[]): Observation => ({
     code: 'disagreement',
     severity: 'advice',
-    title: 'Members disagree',
+    title,
     members: [member.address],
-    reason: `Unlike the others: ${member.disagreement}. After a failover this resolves within seconds.`,
-    commands: [command],
+    reason: `It ${member.disagreement?.replace(/^(\S+): (.*)/, '$2 (for $1)')}.`,
+    commands,
     causedBy: blameFaulty([member]),
   });
   for (const sentinel of topology.sentinels) {
     if (sentinel.disagreement === null) continue;
-    const own = finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
+    const title = 'A sentinel has another view of the master';
+    const own = finding(sentinel, title, [shell.at(sentinel, 'SENTINEL', 'MASTERS')]);
     // A sentinel is right to suspect a master that takes no writes.
     const outages = groups
       .filter(
@@ -269,18 +175,30 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
         : own;
   }
   if (readings.mode === 'cluster') {
-    for (const node of allServers(topology)) {
-      if (node.disagreement !== null) yield finding(node, shell.manager('check', node.address));
+    const nodes = allServers(topology);
+    const faulty = nodes.filter(({ answer, isSuspected }) => answer === null || isSuspected);
+    for (const node of nodes.filter(({ disagreement }) => disagreement !== null)) {
+      const own = finding(node, 'A node has another view of the cluster', shell.checkCluster(node));
+      yield own.causedBy?.length === 0 && shell.isManaged ? { ...own, causedBy: blameFaulty(faulty) } : own;
     }
     return;
   }
   for (const { master, replicas } of groups) {
-    const { host, port } = partsOf(master.address);
-    for (const replica of replicas) {
-      if (replica.disagreement !== null)
-        yield finding(replica, shell.change(replica, 'REPLICAOF', host, port));
+    for (const replica of replicas.filter(({ disagreement }) => disagreement !== null)) {
+      const isRival = replica.info.get('role') === 'master';
+      const title = isRival ? 'A replica acts as a second master' : 'A replica follows the wrong master';
+      yield finding(replica, title, followSteps(replica, master, shell));
     }
   }
+}
+
+/** A replica with another history loses its data when it follows the master. */
+function followSteps(replica: Server, master: Server, shell: Shell): Step[] {
+  if (master.answer?.info.get('role') !== 'master') return [];
+  const { host, port } = partsOf(master.address);
+  if (keyCount(replica.info, 'keys') === 0) return [shell.change(replica, 'REPLICAOF', host, port)];
+  const warning = `If the data of ${master.address} are the right ones, let ${replica.address} follow it. That loses every key that only the latter has:`;
+  return shell.discard(warning, replica, 'REPLICAOF', host, port);
 }
 
 function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
@@ -290,32 +208,23 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
       const info = replica.answer?.info;
       if (info?.get('role') !== 'slave' || replica.isLinked || info.get('master_sync_in_progress') === '1')
         continue;
-      const cause = info.get('master_link_problem_reason');
+      const cause = info.get('master_link_problem_reason')?.replace(/\.$/, '');
       yield {
         code: 'broken-replication',
         severity: 'advice',
         title: 'A replica has no link to its master',
         members: [replica.address],
-        reason: `It gets no new writes. ${cause === undefined ? "See its log or the master's for the cause." : `The cause: ${cause}`}`,
+        reason:
+          cause === undefined
+            ? "It gets no new writes. Its log or the master's has the cause."
+            : `It gets no new writes, and reports "${cause}".`,
         commands: [shell.at(replica, 'INFO', 'replication')],
-        causedBy: [{ address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }],
+        causedBy: [
+          replica.disagreement === null
+            ? { address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }
+            : { address: replica.address, codes: ['disagreement'] },
+        ],
       };
     }
   }
-}
-
-/** Under `vedette serve` the notes of the members tell this. */
-function* oldReleases({ topology, served }: Scene): Iterable<Observation> {
-  const refused = allServers(topology).flatMap(
-    ({ info }) => info.get('durable_old_releases')?.split(',') ?? [],
-  );
-  if (served !== null || refused.length === 0) return;
-  yield {
-    code: 'broken-replication',
-    severity: 'at-risk',
-    title: 'A durable server runs a release that is too old',
-    members: [...new Set(refused)],
-    reason: `It ${OLD_RELEASE}.`,
-    commands: [],
-  };
 }

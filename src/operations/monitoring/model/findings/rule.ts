@@ -4,16 +4,15 @@ import type { Finding, FindingCode } from '../status.js';
 import type { Group, Peer, Server, Topology } from '../topology.js';
 import type { Judgement } from '../verdict.js';
 import { takesClients } from '../writes.js';
-import type { ServedMembers } from '../served-members.js';
-import type { Shell, Step } from './shell.js';
+import type { Shell } from '../advice/shell.js';
+import type { Step } from '../advice/step.js';
+import type { Fact } from '../facts/fact.js';
 
 export interface Scene {
   readonly readings: Readings;
   readonly topology: Topology;
   readonly groups: readonly (Group & Judgement)[];
   readonly shell: Shell;
-  /** Null unless members of `vedette serve` run the topology. */
-  readonly served: ServedMembers | null;
 }
 
 /** A finding as a rule makes it. */
@@ -23,6 +22,11 @@ export interface Observation extends Omit<Finding, 'commands'> {
   readonly setting?: string;
   /** It only follows from other findings, if each of these blames meets one. */
   readonly causedBy?: readonly Blame[];
+  /** For a diagnosis: the findings that follow from it. */
+  readonly explains?: readonly Blame[];
+  readonly evidence?: readonly Fact[];
+  /** Further addresses at which blames meet it. */
+  readonly concerns?: readonly string[];
 }
 
 /** Points at the findings that have one of these codes and concern this member. */
@@ -34,7 +38,7 @@ export interface Blame {
 }
 
 /** Findings with the same title and reason are shown as one, so these two name no member where that is possible. */
-export type Rule = (scene: Scene) => Iterable<Observation>;
+export type Rule<Subject extends Scene = Scene> = (scene: Subject) => Iterable<Observation>;
 
 export function serversOf({ master, replicas }: Group): Server[] {
   return [master, ...replicas];
@@ -51,6 +55,25 @@ export function addressesOf(members: readonly { readonly address: string }[]): s
 /** Points at the findings that explain the state of a member, and at those with the further codes. */
 export function blame(member: Peer, ...further: readonly FindingCode[]): Blame {
   return { address: member.address, codes: ['member-trouble', ...faultsOf(member), ...further] };
+}
+
+/** Points at the findings with these codes about any of these instances. */
+export function effectsAt(
+  instances: readonly { readonly address: string }[],
+  ...codes: readonly FindingCode[]
+): Blame[] {
+  return instances.map(({ address }) => ({ address, codes }));
+}
+
+/** Points at the findings which say that a failover of this group would fail, or could not be checked. */
+export function failoverEffects(group: Group): Blame[] {
+  return effectsAt(
+    [...serversOf(group), ...group.voters],
+    'no-quorum',
+    'no-successor',
+    'shared-host',
+    'unchecked',
+  );
 }
 
 /** The blames for those members that do not work, whatever their settings are. */

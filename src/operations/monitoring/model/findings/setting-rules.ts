@@ -1,11 +1,12 @@
 /** Findings about settings: those that differ between members, and those that make a failure worse. */
+import { maxOf } from '../../../../base/platform/arrays.js';
 import { formatBytes, formatDuration } from '../../format.js';
+import { advice, inWords, type Step } from '../advice/step.js';
 import { viewOf } from '../sentinel-views.js';
 import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
 import { addressesOf, allServers, serversOf, type Observation, type Rule, type Scene } from './rule.js';
-import { PASSWORD, type Step } from './shell.js';
 
-export const SETTING_RULES: readonly Rule[] = [settingsDiffer, passwordsDiffer, noPersistence, smallBacklog];
+export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, smallBacklog];
 
 /** A replica with another value behaves differently when it has become master. */
 const GROUP_SETTINGS = [
@@ -26,20 +27,38 @@ const SENTINEL_SETTINGS = {
   'preferred-zone': '',
 };
 
+/**
+ * The value to advise, from those that the instances have. A command is offered only if its value can neither lose data nor stop
+ * writes. Settings without an entry get the most frequent value.
+ */
+const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string | null>> = {
+  maxmemory: (values) => (values.includes('0') ? '0' : String(maxOf(values.map(Number)))),
+  'maxmemory-policy': (values) => (commonest(values) === 'noeviction' ? 'noeviction' : null),
+  appendonly: () => 'yes',
+  'replica-refuse-empty-master': () => 'yes',
+  'min-replicas-to-write': () => null,
+  'min-replicas-to-acknowledge': () => null,
+  'cluster-require-full-coverage': () => null,
+  // It cannot change while the server runs.
+  databases: () => null,
+  quorum: (values) => (Number(commonest(values)) <= values.length ? commonest(values)! : null),
+};
+const KEEP_CHANGE = advice('CONFIG SET lasts until a restart, so change the configuration files too.');
+
 const MEGABYTE = 1024 * 1024;
 /** A backlog should also last for a replica that restarts. */
-const SHORTEST_ABSENCE_MS = 10_000;
+const MIN_ABSENCE_MS = 10_000;
 
 function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
   // Members give their parts the values of their release, so the rest of an upgrade ends the difference.
   const releases = allServers(topology).flatMap(({ answer }) => answer?.info.get('vedette_version') ?? []);
-  if (shell.isServed && new Set(releases).size > 1) return;
+  if (shell.isManaged && new Set(releases).size > 1) return;
   const ofServers = (servers: readonly Peer[], name: string) =>
     differing(
       servers,
       name,
       (server) => settingOf(server, name),
-      (server, value) => shell.set(server, name, value),
+      (server, value) => [...(shell.isManaged ? [] : [KEEP_CHANGE]), shell.set(server, name, value)],
     );
   for (const group of groups) {
     for (const name of GROUP_SETTINGS) yield* ofServers(serversOf(group), name);
@@ -50,9 +69,9 @@ function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable
         const fields = viewOf(sentinel, group.name)?.fields;
         return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
       };
-      yield* differing(group.voters, name, valueOf, (sentinel, value) =>
+      yield* differing(group.voters, name, valueOf, (sentinel, value) => [
         shell.change(sentinel, 'SENTINEL', 'SET', group.name, name, value),
-      );
+      ]);
     }
   }
   if (readings.mode === 'cluster')
@@ -63,48 +82,28 @@ function* differing(
   members: readonly Peer[],
   name: string,
   valueOf: (member: Peer) => string | null,
-  set: (member: Peer, value: string) => Step,
+  set: (member: Peer, value: string) => Step[],
 ): Iterable<Observation> {
-  const usual = commonest(members.flatMap((member) => valueOf(member) ?? []));
+  const values = members.flatMap((member) => valueOf(member) ?? []);
+  if (new Set(values).size < 2) return;
+  const safe = name in SAFE_VALUES ? SAFE_VALUES[name](values) : commonest(values)!;
+  const usual = safe ?? commonest(values)!;
   for (const member of members) {
     const value = valueOf(member);
-    if (usual === undefined || value === null || value === usual) continue;
+    if (value === null || value === usual) continue;
+    const steps = set(member, usual);
     yield {
       code: 'settings-differ',
       severity: 'advice',
       title: `The setting ${name} differs`,
       members: [member.address],
-      reason: `It is "${value}" here and "${usual}" elsewhere, so the group behaves differently after a failover.`,
-      commands: [set(member, usual)],
+      reason: `It is "${value}" there and "${usual}" elsewhere, so the behavior can change with a failover.`,
+      commands:
+        safe === null
+          ? [inWords(`Decide which ${name} is right, and set that everywhere.`, steps.at(-1)!)]
+          : steps,
       setting: name,
     };
-  }
-}
-
-function* passwordsDiffer({ groups, shell }: Scene): Iterable<Observation> {
-  const common = { code: 'passwords-differ', severity: 'advice', title: 'Passwords differ' } as const;
-  for (const group of groups) {
-    const servers = serversOf(group);
-    const password = commonest(servers.flatMap((server) => settingOf(server, 'requirepass') ?? []));
-    if (password === undefined) continue;
-    const fix = (server: Peer, name: string): Step =>
-      shell.set(server, name, password === '' ? '' : PASSWORD);
-    for (const server of servers) {
-      const members = [server.address];
-      if ((settingOf(server, 'requirepass') ?? password) !== password) {
-        const reason =
-          'Its requirepass is not that of the other servers, so clients fail when it is the master.';
-        yield { ...common, members, reason, commands: [fix(server, 'requirepass')], setting: 'requirepass' };
-      }
-      // With a user of its own, replication has a password that no setting shows.
-      const usesDefaultUser =
-        password !== '' && ['', 'default'].includes(settingOf(server, 'masteruser') ?? '');
-      if (usesDefaultUser && (settingOf(server, 'masterauth') ?? password) !== password) {
-        const reason =
-          'Its masterauth is not the password of the other servers, so it cannot follow a new master.';
-        yield { ...common, members, reason, commands: [fix(server, 'masterauth')], setting: 'masterauth' };
-      }
-    }
   }
 }
 
@@ -124,9 +123,12 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
       title: 'A master has neither persistence nor protection against an empty restart',
       members: [master.address],
       reason: 'If it restarts before a failover, it comes back empty and its replicas copy that.',
-      commands: canGuard
-        ? unguarded.map((server) => shell.set(server, guard, 'yes'))
-        : [shell.set(master, 'appendonly', 'yes')],
+      commands: [
+        KEEP_CHANGE,
+        ...(canGuard
+          ? unguarded.map((server) => shell.set(server, guard, 'yes'))
+          : [shell.set(master, 'appendonly', 'yes')]),
+      ],
     };
   }
 }
@@ -139,7 +141,7 @@ function backlogBytesOf(server: Peer): number {
 
 function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
-    const absenceMs = Math.max(group.takesMs, SHORTEST_ABSENCE_MS);
+    const absenceMs = Math.max(group.takesMs, MIN_ABSENCE_MS);
     const writtenBytes = ((group.master.answer?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
     const neededBytes = Math.max(writtenBytes, MEGABYTE);
     const small = serversOf(group).filter((server) => backlogBytesOf(server) < neededBytes);
@@ -156,7 +158,15 @@ function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
       title: 'The backlog is too small',
       members: addressesOf(small),
       reason: `${need} Even a briefly disconnected replica then needs a full resynchronization.`,
-      commands: small.map((server) => shell.set(server, 'repl-backlog-size', `${megabytes}mb`)),
+      commands: small.map((server) =>
+        // The backlog counts against maxmemory, so a larger one could evict keys.
+        (numberSetting(server, 'maxmemory') ?? 0) > 0
+          ? inWords(
+              `If maxmemory has room for it, set repl-backlog-size to ${megabytes}mb.`,
+              shell.set(server, 'repl-backlog-size', `${megabytes}mb`),
+            )
+          : shell.set(server, 'repl-backlog-size', `${megabytes}mb`),
+      ),
     };
   }
 }

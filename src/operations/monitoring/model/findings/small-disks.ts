@@ -2,7 +2,7 @@
 import { formatBytes } from '../../format.js';
 import { numberIn, type Fields } from '../../reading/member-text.js';
 import { serversOf, type Rule } from './rule.js';
-import { advice } from './shell.js';
+import { advice } from '../advice/step.js';
 
 export const smallDisks: Rule = function* ({ groups }) {
   for (const group of groups) {

@@ -1,18 +1,19 @@
 /** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { counted, listed } from '../../format.js';
+import { counted, enumerated } from '../../format.js';
 import { numberIn, partsOf } from '../../reading/member-text.js';
+import { startOf } from '../advice/restarts.js';
+import { advice, inWords, type Step } from '../advice/step.js';
+import { mayMissOthers } from '../diagnoses/sentinel-files.js';
 import { whyNodeIsAbsent } from '../cluster-election.js';
 import { whyNoVote } from '../sentinel-election.js';
 import { viewOf } from '../sentinel-views.js';
 import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
 import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
-import { SENTINEL_FILE_RULES } from './sentinel-file-rules.js';
-import { advice, type Step } from './shell.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
 
-const LEAST_VOTERS = 3;
+const MIN_VOTERS = 3;
 const FIND_OTHERS = advice(
   'If more sentinels run, compare their files: each needs its own "sentinel myid", and all need the same name and address in "sentinel monitor".',
 );
@@ -28,21 +29,31 @@ function* noQuorum(scene: Scene): Iterable<Observation> {
     // A sentinel that has just started does not know the others until they speak.
     const lack =
       needed > known
-        ? `, and knows of only ${counted(known, 'voter')}`
-        : ` of ${known}, and would get ${working}`;
+        ? `, but only ${known} ${known === 1 ? 'voter is' : 'voters are'} known`
+        : ` out of ${known}, and would get ${working === 0 ? 'none' : `only ${working}`}`;
     yield {
       code: 'no-quorum',
       severity: 'at-risk',
-      title: 'No quorum',
+      title: titleOfLack(group, isTooSmall),
+      concerns: [group.master.address],
       members: addressesOf(absent),
       reason: `A failover needs ${counted(needed, 'vote')}${lack}. ${causes}`.trimEnd(),
-      commands:
-        commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
+      commands: isTooSmall ? [...commands, scene.shell.addVoter(group.voters)] : commands,
       causedBy: isTooSmall
-        ? [{ address: null, codes: ['copied-sentinel-file'] }]
+        ? []
         : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
     };
   }
+}
+
+function titleOfLack({ electors, votes }: Scene['groups'][number], isTooSmall: boolean): string {
+  if (electors === 'sentinels')
+    return isTooSmall
+      ? 'The quorum is higher than the number of known sentinels'
+      : 'Too few sentinels would vote for a failover';
+  return isTooSmall
+    ? `The cluster has only ${counted(votes.known, 'master')} with slots, and a failover needs three`
+    : 'Too few masters would vote for a failover';
 }
 
 interface Absence {
@@ -51,7 +62,8 @@ interface Absence {
   readonly commands: readonly Step[];
 }
 
-function absentSentinels({ name, master, voters, votes }: Scene['groups'][number], scene: Scene): Absence {
+function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence {
+  const { name, master, voters, votes } = group;
   const { shell } = scene;
   const whyAbsent = (voter: Peer): string | null =>
     whyNoVote(voter, name) ?? (voter.isSuspected ? 'is unreachable from the others' : null);
@@ -61,20 +73,25 @@ function absentSentinels({ name, master, voters, votes }: Scene['groups'][number
   const fix = (voter: Peer): Step => {
     if (!voter.isAlive) return shell.start(voter, 'sentinel');
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
-    return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
+    // Only the operator knows its auth-pass and its timeouts.
+    return inWords(
+      `If ${voter.address} should vote, let it monitor ${name} with the settings of the others.`,
+      shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum),
+    );
   };
   const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
   // Sentinels that miss each other would each fail over on their own with a lower quorum.
-  const mayMissOthers =
-    votes.known < LEAST_VOTERS || SENTINEL_FILE_RULES.some((rule) => [...rule(scene)].length > 0);
+  const keepsQuorum = mayMissOthers(group, scene);
   return {
     absent,
     causes:
-      absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
+      absent.length === 0
+        ? ''
+        : `${enumerated(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
     commands: [
       ...absent.map(fix),
       ...demanding.flatMap((voter) =>
-        mayMissOthers
+        keepsQuorum
           ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]
           : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
       ),
@@ -82,7 +99,8 @@ function absentSentinels({ name, master, voters, votes }: Scene['groups'][number
   };
 }
 
-function absentMasters({ voters }: Group, { shell }: Scene): Absence {
+function absentMasters({ voters }: Group, scene: Scene): Absence {
+  const { shell } = scene;
   const absent = voters.filter((voter) => whyNodeIsAbsent(voter) !== null);
   return {
     absent,
@@ -90,10 +108,10 @@ function absentMasters({ voters }: Group, { shell }: Scene): Absence {
       'Only masters with slots vote, and a dead master does not.',
       ...(absent.length === 0
         ? []
-        : [`${listed(absent.map((voter) => `${voter.address} ${whyNodeIsAbsent(voter)}`))}.`]),
+        : [`${enumerated(absent.map((voter) => `${voter.address} ${whyNodeIsAbsent(voter)}`))}.`]),
     ].join(' '),
     commands: absent.map((voter) =>
-      voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : shell.start(voter, 'server'),
+      voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : startOf(voter, scene),
     ),
   };
 }
@@ -109,7 +127,7 @@ function quorumAt(sentinel: Peer, name: string): number {
 export function leftOverIn({ name, voters }: Group): Peer[] {
   const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
   if (quorum === 0) return [];
-  const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
+  const isSurplus = voters.length > Math.max(2 * quorum - 1, MIN_VOTERS);
   return voters.filter((voter) =>
     voter.isAlive
       ? voter.answer !== null && viewOf(voter, name) === undefined
@@ -125,12 +143,21 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
     yield {
       code: 'left-over-sentinels',
       severity: 'advice',
-      title: 'Stale sentinels',
+      title: 'Sentinels that do not vote still count for the majority',
       members: addressesOf(leftOver),
-      reason:
-        'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +
-        'reset the others, one every 30 seconds.',
-      commands: monitoring.map((sentinel) => shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+      reason: `They are down or no longer monitor ${group.name}, and sentinels never forget each other.`,
+      commands: [
+        ...leftOver.flatMap((sentinel) =>
+          sentinel.problem?.kind === 'refused' ? shell.start(sentinel, 'sentinel') : [],
+        ),
+        // A reset also forgets the replicas, and only a working master names them again.
+        ...(group.verdict.acceptsWrites.value === true && !group.master.isSuspected
+          ? [
+              advice('If they are gone for good, reset the other sentinels, one every 30 seconds:'),
+              ...monitoring.map((sentinel) => shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+            ]
+          : []),
+      ],
     };
   }
 }
@@ -148,9 +175,10 @@ function* evenVoters(scene: Scene): Iterable<Observation> {
     yield {
       code: 'even-voters',
       severity: 'advice',
-      title: 'An even number of voters',
+      title: 'The number of voters is even',
       members: [],
-      reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority. Add one.`,
+      concerns: [group.master.address],
+      reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority.`,
       commands: [scene.shell.addVoter(group.voters)],
     };
   }
@@ -158,7 +186,7 @@ function* evenVoters(scene: Scene): Iterable<Observation> {
 
 function* oneHost(scene: Scene): Iterable<Observation> {
   for (const group of electorates(scene)) {
-    const voters = scene.shell.isServed && group.electors !== 'masters' ? 'members' : 'voters';
+    const voters = scene.shell.isManaged && group.electors !== 'masters' ? 'members' : 'voters';
     const hosts = new Set(group.voters.map(machineOf));
     if (hosts.size > 1) continue;
     yield {
@@ -166,8 +194,9 @@ function* oneHost(scene: Scene): Iterable<Observation> {
       severity: 'advice',
       title: `All ${voters} are on ${[...hosts][0]}`,
       members: [],
-      reason: `If that host fails, no failover happens. Run ${voters} on three hosts.`,
-      commands: scene.shell.isServed ? [] : [scene.shell.addVoter(group.voters)],
+      concerns: [group.master.address],
+      reason: 'If that host fails, no failover happens.',
+      commands: [advice(`Run ${voters} on three hosts.`, scene.shell.addVoter(group.voters).line)],
     };
   }
 }

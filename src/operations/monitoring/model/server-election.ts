@@ -1,10 +1,10 @@
-/** Predicts the election among the servers of a group of `vedette serve`. While they have no master, it repeats their own refusals. Pure. */
+/** Predicts the election among durable servers that need no sentinel. While they have no master, it repeats their own refusals. Pure. */
 import { rankReplicas, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { numberIn } from '../reading/member-text.js';
 import { fileProblem, missingConsent, refusedIn, type Election } from './election.js';
 import { majorityOf, type Candidate, type Group, type Peer } from './topology.js';
 
-export function servedElection(group: Group, lost: ReadonlySet<Peer>): Election {
+export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election {
   const { master, replicas, voters, witnesses = [], limits } = group;
   const works = (voter: Peer): boolean => voter.isAlive && !lost.has(voter) && fileProblem(voter) === null;
   const record = [master, ...replicas].find(({ info }) => numberIn(info, 'durable_members'))?.info;

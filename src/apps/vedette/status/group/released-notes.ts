@@ -1,7 +1,7 @@
 /** Gives kinds and fields to the notes of 0.2.0, whose reports have only sentences. No later note needs a pattern here. Pure. */
-import { isMemberName, type MemberName } from '../../../member/model/member-list.js';
-import type { Loss, Note, NoteKind } from '../../../member/model/note-kinds.js';
-import type { Report } from '../../../member/model/report.js';
+import { isMemberName, type MemberName } from '../../../../member/model/member-list.js';
+import type { Loss, Note, NoteKind } from '../../../../member/model/note-kinds.js';
+import type { Report } from '../../../../member/model/report.js';
 
 /** The first match counts. */
 const KINDS: readonly (readonly [NoteKind, RegExp])[] = [

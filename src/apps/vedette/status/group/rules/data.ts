@@ -1,0 +1,58 @@
+/** Findings about the data of a group: its backup, and its consistency check. */
+import type { MemberName } from '../../../../../member/model/member-list.js';
+import { advice } from '../../../../../operations/monitoring/model/advice/step.js';
+import { backupStatus, OLD_BACKUP_MS } from '../../../../../operations/monitoring/model/backup.js';
+import { consistencyOf } from '../../../../../operations/monitoring/model/consistency.js';
+import { differenceIn } from '../../../../../operations/monitoring/model/findings/different-data.js';
+import type { BackupStatus } from '../../../../../operations/monitoring/model/status.js';
+import type { GroupScene } from '../members.js';
+import type { GroupRule } from './rule.js';
+
+export function backupOf({ group, readings }: GroupScene): BackupStatus | undefined {
+  return backupStatus(
+    group.reports.flatMap(({ backup }) => backup ?? []),
+    readings.timeMs,
+  );
+}
+
+const oldBackup: GroupRule = function* (scene) {
+  const backup = backupOf(scene);
+  if (
+    backup === undefined ||
+    (backup.ageMs === null ? backup.problem === null : backup.ageMs < OLD_BACKUP_MS)
+  )
+    return;
+  yield {
+    code: 'old-backup',
+    severity: 'advice',
+    title: 'The backup lacks the latest writes',
+    members: [],
+    reason: backup.problem ?? "It may be taking a snapshot. See the members' logs for details.",
+    commands: [],
+  };
+};
+
+const differentData: GroupRule = function* ({ groups, readings, members, group }) {
+  for (const shard of groups) {
+    const result = consistencyOf(shard, readings.timeMs);
+    if (result?.outcome !== 'inconsistent') continue;
+    const owners = result.differing.map((name) => members.at(name)?.member ?? (name as MemberName));
+    const resyncs = result.hasMajority
+      ? owners.map((name) => group.step(`vedette group resync ${name}`))
+      : [];
+    const warning = advice(
+      'List the keys and save what you need, because the resynchronization loses the values that differ:',
+    );
+    yield {
+      ...differenceIn(result),
+      members: result.differing.map((name) => members.at(name)?.addresses[0] ?? name),
+      commands: [
+        ...(resyncs.length > 0 ? [warning] : []),
+        group.step(`vedette verify ${owners[0]}`),
+        ...resyncs,
+      ],
+    };
+  }
+};
+
+export const DATA_RULES: readonly GroupRule[] = [oldBackup, differentData];

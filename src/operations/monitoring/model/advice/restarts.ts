@@ -1,0 +1,21 @@
+/** The start of a server that is down. Replicas copy whatever their master comes back with, so that start is not always safe. Pure. */
+import type { Scene } from '../findings/rule.js';
+import { settingOf, type Group, type Peer } from '../topology.js';
+import { advice, processStep, type Step } from './step.js';
+
+export function startOf(server: Peer, { groups, shell }: Scene): Step {
+  const group = groups.find(({ master }) => master === server);
+  if (group === undefined || shell.isManaged || !mayEraseReplicas(group))
+    return shell.start(server, 'server');
+  const { address } = server;
+  const danger = 'its replicas would replace their data with whatever it has on disk';
+  if (group.verdict.successor !== null)
+    return advice(`Start ${address} only after a replica has taken over, because until then ${danger}.`);
+  const text = `Start ${address} only if its files are current, because ${danger}. Otherwise promote a replica first.`;
+  return processStep(text, 'start', [address], 'discards');
+}
+
+function mayEraseReplicas({ master, replicas, limits }: Group): boolean {
+  if (limits.membersOnly || master.lastAnswer?.settings.get('appendonly') === 'yes') return false;
+  return replicas.some((replica) => settingOf(replica, 'replica-refuse-empty-master') !== 'yes');
+}

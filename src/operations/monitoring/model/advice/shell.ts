@@ -1,0 +1,160 @@
+/** Writes the steps for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
+import { partsOf } from '../../reading/member-text.js';
+import type { Readings } from '../../reading/reading.js';
+import { isVedette, type Peer, type Server } from '../topology.js';
+import {
+  advice,
+  command,
+  inWords,
+  line,
+  processStep,
+  type CommandStep,
+  type Effect,
+  type Step,
+} from './step.js';
+
+/** A value that only the operator knows. */
+export interface Blank {
+  readonly word: string;
+  readonly meaning: string;
+}
+
+export const PASSWORD: Blank = { word: 'PASSWORD', meaning: "the master's password" };
+export const MORE: Blank = { word: 'MORE', meaning: 'a higher value' };
+const NEW_CERTIFICATE: Blank = { word: 'NEW_FILE', meaning: 'a renewed certificate' };
+
+export type Words = readonly (string | number | readonly string[])[];
+export type Addressee = Pick<Peer, 'address'> & Partial<Pick<Peer, 'lastAnswer'>>;
+
+export class Shell {
+  /** Whether `vedette serve` configures the instances, and would undo a manual change. */
+  readonly isManaged: boolean = false;
+
+  /** @param cliWords the words that begin a command of vedette-cli, with the options for TLS */
+  constructor(
+    private readonly cliWords: readonly string[],
+    private readonly readings: Pick<Readings, 'mode' | 'logins' | 'byAddress'>,
+  ) {}
+
+  /** A command that only reads. */
+  at(instance: Addressee, ...words: Words): CommandStep {
+    return this.send('inspects', instance, words);
+  }
+
+  /** A command that changes an instance, and keeps its data. */
+  change(instance: Addressee, ...words: Words): Step {
+    return this.send('repairs', instance, words);
+  }
+
+  /** As {@link change}, for a state that is no configuration. */
+  unblock(instance: Addressee, ...words: Words): Step {
+    return this.send('repairs', instance, words);
+  }
+
+  /** A command that can lose data. @param warning names these data, and ends with a colon */
+  discard(warning: string, instance: Addressee, ...words: Words): Step[] {
+    return [advice(warning), this.send('discards', instance, words)];
+  }
+
+  set(server: Peer, name: string, value: string | number | Blank): Step {
+    if (typeof value !== 'object') return this.change(server, 'CONFIG', 'SET', name, value);
+    const template = this.change(server, 'CONFIG', 'SET', name, value.word);
+    return inWords(`Set ${name} at ${server.address} to ${value.meaning}.`, template);
+  }
+
+  /** For a setting that ends an outage, and must change immediately. */
+  setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
+    return [{ ...advice(`${purpose}:`), setting: name }, this.unblock(master, 'CONFIG', 'SET', name, value)];
+  }
+
+  /** @param limitBytes more than the master's present limit */
+  raiseMemory(master: Server, limitBytes: number): Step[] {
+    const purpose = 'If the machine has enough memory, raise the limit';
+    return this.setNow(master, 'maxmemory', megabytes(limitBytes), purpose);
+  }
+
+  /** Corrects the address that an instance announces. @param words the command, which ends with the directive for the IP address */
+  announce({ address }: Peer, words: readonly string[]): Step {
+    const directive = words.at(-1)!;
+    return advice(
+      `Check ${directive}, ${directive.replace(/ip$/, 'port')} and bind of ${address}, and the firewall.`,
+      line([...this.cliWords, '-h', 'ITS_HOST', '-p', 'ITS_PORT', ...words, 'REACHABLE_IP']),
+    );
+  }
+
+  renew(instance: Peer, directive: string): Step {
+    return instance.lastAnswer?.info.has('sentinel_masters') === true
+      ? this.at(instance, 'INFO', 'tls')
+      : this.set(instance, directive, NEW_CERTIFICATE);
+  }
+
+  endScript(server: Peer): Step[] {
+    return ['SCRIPT', 'FUNCTION'].map((kind) => this.unblock(server, kind, 'KILL'));
+  }
+
+  /** Shows what the nodes of a cluster disagree on. */
+  checkCluster({ address }: Peer): Step[] {
+    return [this.manager('inspects', 'check', address)];
+  }
+
+  /** Closes open slots, and gives each slot an owner. Every node must answer, because a silent one may have the keys. */
+  fixSlots({ address }: Peer): Step[] {
+    return [this.manager('repairs', 'fix', address)];
+  }
+
+  /** Starts an instance again, on its own machine. */
+  start({ address, lastAnswer = null }: Addressee, role: 'server' | 'sentinel'): Step {
+    const file = lastAnswer?.info.get('config_file');
+    if (file && isVedette({ lastAnswer })) return command(`vedette-${role}`, [file], 'repairs');
+    const text = `Start the ${role} ${address} on its host, with its usual command or service.`;
+    return { ...processStep(text, 'start', [address]), line: this.template(role, 'ITS_FILE') };
+  }
+
+  addVoter(voters: readonly Peer[]): Step {
+    if (this.readings.mode === 'sentinel')
+      return advice('Start an additional sentinel on another host.', this.template('sentinel', 'NEW_FILE'));
+    const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
+    const addition = this.manager('repairs', 'add-node', 'NEW_HOST:PORT', address);
+    const rebalance = this.manager('repairs', 'rebalance', address, '--cluster-use-empty-masters');
+    return advice(
+      'Add a master on another host, and move slots to it (docs/cluster.md has the steps).',
+      `${addition.line} && ${rebalance.line}`,
+    );
+  }
+
+  addReplica({ address, id }: Peer): Step {
+    const { host, port } = partsOf(address);
+    const options = ['--cluster-slave', '--cluster-master-id', id];
+    return advice(
+      'Add a replica on another host.',
+      this.readings.mode === 'sentinel'
+        ? this.template('server', '--replicaof', host, port)
+        : this.manager('repairs', 'add-node', 'NEW_HOST:PORT', address, ...options).line,
+    );
+  }
+
+  private send(effect: Effect, { address, lastAnswer }: Addressee, words: Words): CommandStep {
+    const { host, port } = partsOf(address);
+    const isSentinel = words.flat()[0] === 'SENTINEL' || lastAnswer?.info.has('sentinel_masters') === true;
+    const login = this.readings.logins?.[isSentinel ? 'sentinel' : 'server'] ?? [];
+    return command('vedette-cli', [...login, '-h', host, '-p', port, ...words.flat()], effect, this.cliWords);
+  }
+
+  private manager(effect: Effect, ...words: readonly string[]): CommandStep {
+    const login = this.readings.logins?.server ?? [];
+    return command('vedette-cli', [...login, '--cluster', ...words], effect, this.cliWords);
+  }
+
+  /** Null unless all known instances of this role are Vedette's, because another program would change the engine. */
+  private template(role: 'server' | 'sentinel', ...args: readonly (string | number)[]): string | null {
+    const known = [...this.readings.byAddress.values()].filter(
+      ({ kind, lastAnswer }) => lastAnswer !== null && (kind === 'sentinel') === (role === 'sentinel'),
+    );
+    return known.length > 0 && known.every(isVedette) ? line([`vedette-${role}`, ...args]) : null;
+  }
+}
+
+/** A size for a setting, rounded up. */
+export function megabytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)}mb`;
+}

@@ -1,0 +1,81 @@
+/** Advice as data. People get its sentences and command lines, and tests perform its actions. Pure. */
+
+/** `discards`: it can lose data, and the text before it says so. */
+export type Effect = 'inspects' | 'repairs' | 'discards';
+
+export interface CommandAction {
+  readonly kind: 'command';
+  readonly effect: Effect;
+  readonly program: 'vedette' | 'vedette-cli' | 'vedette-server' | 'vedette-sentinel';
+  readonly args: readonly string[];
+}
+
+/** Something to do with processes, for which only the operator knows the command. */
+export interface ProcessAction {
+  readonly kind: 'start' | 'restart' | 'stop' | 'start-empty';
+  readonly effect: Effect;
+  /** Addresses, or the names of members. */
+  readonly targets: readonly string[];
+}
+
+export type Action = CommandAction | ProcessAction;
+
+/** A command that is safe to paste, because words from other processes are quoted. */
+export interface CommandStep {
+  readonly kind: 'command';
+  readonly line: string;
+  readonly action: CommandAction;
+}
+
+export interface Sentence {
+  readonly kind: 'advice';
+  /** It ends with a colon if it introduces a command. */
+  readonly text: string;
+  /** For the findings in the JSON: a command with words in capitals for the unknown values. */
+  readonly line: string | null;
+  /** The setting that it changes. */
+  readonly setting?: string;
+  readonly action?: ProcessAction;
+}
+
+export type Step = CommandStep | Sentence;
+
+export function advice(text: string, template: string | null = null): Sentence {
+  return { kind: 'advice', text, line: template };
+}
+
+/** @param typed the words with which this operator starts the program */
+export function command(
+  program: CommandAction['program'],
+  args: readonly (string | number)[],
+  effect: Effect,
+  typed: readonly string[] = [program],
+): CommandStep {
+  return {
+    kind: 'command',
+    line: line([...typed, ...args]),
+    action: { kind: 'command', effect, program, args: args.map(String) },
+  };
+}
+
+export function processStep(
+  text: string,
+  kind: ProcessAction['kind'],
+  targets: readonly string[],
+  effect: Effect = 'repairs',
+): Sentence {
+  return { ...advice(text), action: { kind, effect, targets } };
+}
+
+/** A sentence in the place of a command that has words in capitals. */
+export function inWords(text: string, step: Step): Step {
+  return step.kind === 'command' ? advice(text, step.line) : step;
+}
+
+export function line(words: readonly (string | number)[]): string {
+  return words.map((word) => quoted(String(word))).join(' ');
+}
+
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

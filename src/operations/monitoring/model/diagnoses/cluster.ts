@@ -1,0 +1,136 @@
+/** Diagnoses of the cluster bus and of `nodes.conf`. */
+import { enumerated } from '../../format.js';
+import { advice } from '../advice/step.js';
+import { fact } from '../facts/fact.js';
+import { busLink } from '../facts/links.js';
+import {
+  allServers,
+  effectsAt,
+  failoverEffects,
+  serversOf,
+  type Observation,
+  type Rule,
+  type Scene,
+} from '../findings/rule.js';
+import { hasAddress, majorityOf, numberSetting, settingOf, type Server } from '../topology.js';
+
+export const CLUSTER_DIAGNOSES: readonly Rule[] = [blockedBuses, copiedNodeFiles, lostNodeFiles, loneNodes];
+
+function nodesIn({ readings, topology }: Scene): Server[] {
+  return readings.mode === 'cluster' ? allServers(topology) : [];
+}
+
+function* blockedBuses(scene: Scene): Iterable<Observation> {
+  const nodes = nodesIn(scene).filter(({ answer }) => answer !== null);
+  const failedLinks = new Map(
+    nodes.map((node) => [
+      node,
+      nodes
+        .flatMap((other) => (other === node ? [] : busLink(other, node)))
+        .filter(({ value }) => value === false),
+    ]),
+  );
+  const blocked = nodes.filter((node) => failedLinks.get(node)!.length >= majorityOf(nodes.length - 1));
+  for (const node of blocked) {
+    const port = nodes.find((other) => other !== node)?.answer?.cluster?.nodes.get(node.id)?.busPort;
+    const isAnnounced = (numberSetting(node, 'cluster-announce-bus-port') ?? 0) > 0;
+    const isOddTls = nodes.some(
+      (other) => settingOf(other, 'tls-cluster') !== settingOf(node, 'tls-cluster'),
+    );
+    const suspects = [
+      ...(isAnnounced ? ['its cluster-announce-bus-port'] : []),
+      ...(isOddTls ? ['its tls-cluster'] : []),
+      ...(node.problem === null ? [] : ['its cluster-announce-ip']),
+      `the firewall for port ${port}`,
+    ];
+    const affected = scene.groups.filter(
+      (group) => serversOf(group).includes(node) || group.voters.includes(node),
+    );
+    yield {
+      code: 'unreachable-address',
+      severity: 'advice',
+      title: 'Most nodes cannot reach the cluster bus of a running node',
+      members: [node.address],
+      reason: 'It answers this command, but the bus has a port of its own.',
+      evidence: failedLinks.get(node),
+      commands: [advice(`At ${node.address}, check ${enumerated(suspects)}.`)],
+      explains: [
+        ...effectsAt([node], 'unreachable-address', 'disagreement'),
+        ...affected.flatMap(failoverEffects),
+      ],
+    };
+  }
+}
+
+function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
+  const readings = [...scene.readings.byAddress.values()];
+  for (const node of nodesIn(scene)) {
+    const holders = readings.filter(({ answer }) => answer?.id === node.id);
+    const processes = new Map(holders.map(({ answer, address }) => [answer?.info.get('run_id'), address]));
+    if (processes.size < 2) continue;
+    yield {
+      code: 'copied-node-file',
+      severity: 'at-risk',
+      title: 'Nodes have the same id, as after a copy of nodes.conf',
+      members: [...processes.values()],
+      reason: 'The others take them for one node whose address changes, so clients can be sent to either.',
+      evidence: [fact(`only one process has the id ${node.id.slice(0, 8)}`, false, 'CLUSTER NODES and INFO')],
+      commands: [
+        advice(
+          'Find out which one has the right data. Stop the other, and remove its nodes.conf before you add it again.',
+        ),
+      ],
+      explains: effectsAt([node], 'unreachable-address', 'disagreement', 'broken-replication'),
+    };
+  }
+}
+
+/** The others drop the address of a node when another id answers there. */
+function* lostNodeFiles(scene: Scene): Iterable<Observation> {
+  for (const node of nodesIn(scene)) {
+    if (node.isAlive || (hasAddress(node) && node.problem?.kind !== 'unexpected')) continue;
+    const hasSlots = scene.groups.some(({ master }) => master === node);
+    yield {
+      code: 'unreachable-address',
+      severity: 'advice',
+      title: 'A node has come back with a new id, as without its nodes.conf',
+      members: [node.address],
+      reason: `The others still wait for the id ${node.id}.`,
+      evidence: [fact(`the node ${node.id.slice(0, 8)} has an address`, false, 'CLUSTER NODES')],
+      commands: [
+        advice(
+          hasSlots
+            ? 'That id owns slots. Restart the node with its former directory and cluster-config-file, or promote one of its replicas.'
+            : 'Restart the node with its former directory and cluster-config-file, or add it again and run CLUSTER FORGET with that id at every node.',
+        ),
+      ],
+      explains: effectsAt([node], 'member-down'),
+    };
+  }
+}
+
+/** Giving all slots to such a node would make a second cluster. */
+function* loneNodes(scene: Scene): Iterable<Observation> {
+  const nodes = nodesIn(scene);
+  for (const node of nodes) {
+    const view = node.answer?.cluster;
+    if (view?.nodes.size !== 1 || view.myself.slots.length > 0) continue;
+    yield {
+      code: 'disagreement',
+      severity: 'advice',
+      title: 'A node has not joined a cluster',
+      members: [node.address],
+      reason: 'It knows no other node and has no slots.',
+      evidence: [fact(`${node.address} knows other nodes`, false, 'CLUSTER NODES')],
+      commands: [
+        advice(
+          'Create the cluster or add the node (docs/cluster.md has the steps). If that hangs, open the port of the cluster bus.',
+        ),
+      ],
+      explains: [
+        ...effectsAt([node], 'disagreement'),
+        ...(scene.groups.length === 0 ? [{ address: null, codes: ['uncovered-slots' as const] }] : []),
+      ],
+    };
+  }
+}

@@ -1,0 +1,214 @@
+/** Diagnoses of the settings with which a replica reaches its master. */
+import { enumerated } from '../../format.js';
+import { addressIn, listedReplicas, numberIn } from '../../reading/member-text.js';
+import { PASSWORD } from '../advice/shell.js';
+import { advice, inWords } from '../advice/step.js';
+import { fact } from '../facts/fact.js';
+import { replicaLogin } from '../facts/logins.js';
+import {
+  effectsAt,
+  serversOf,
+  type Blame,
+  type Observation,
+  type Rule,
+  type Scene,
+} from '../findings/rule.js';
+import { equalPassword } from '../risks.js';
+import { numberSetting, settingOf, type Group, type Server } from '../topology.js';
+
+export const REPLICATION_DIAGNOSES: readonly Rule[] = [
+  differentPasswords,
+  wrongMasterauth,
+  deniedReplication,
+  refusedStrangers,
+  plainReplication,
+  chainedReplicas,
+];
+
+const REPLICATION_COMMANDS = ['psync', 'replconf', 'sync'];
+/** A refused replica tries again each second. */
+const MAX_RETRY_GAP_MS = 5000;
+/** One or two failed logins are a typo. */
+const MIN_REPEATED_LOGINS = 3;
+
+/** Clients use the master's password now, so that is the right one. */
+function* differentPasswords({ groups, shell }: Scene): Iterable<Observation> {
+  for (const { master, replicas } of groups) {
+    const password = settingOf(master, 'requirepass');
+    for (const replica of replicas) {
+      if (password === null || (settingOf(replica, 'requirepass') ?? password) === password) continue;
+      yield {
+        code: 'passwords-differ',
+        severity: 'advice',
+        title: "A replica's requirepass differs from the master's",
+        members: [replica.address],
+        reason: 'After a failover to it, clients and replicas would need another login than now.',
+        evidence: [fact(`${replica.address} has the requirepass of ${master.address}`, false, 'CONFIG GET')],
+        commands: [equalPassword(replica, master, shell)],
+        setting: 'requirepass',
+      };
+    }
+  }
+}
+
+function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
+  for (const group of groups) {
+    const { master, replicas } = group;
+    for (const server of replicas.length === 0 ? [] : serversOf(group)) {
+      const login = replicaLogin(server, master);
+      const isSet = Boolean(settingOf(server, 'masterauth'));
+      const isUnlinked = server.info.get('master_link_status') === 'down';
+      // A master without a password replies to AUTH with an error.
+      const isNeedless =
+        isSet &&
+        isUnlinked &&
+        settingOf(server, 'masteruser') === '' &&
+        master.answer?.checks.rights?.users?.get('default')?.needsPassword === false;
+      if (login.value !== false && !isNeedless) continue;
+      const role = server === master ? 'master' : 'replica';
+      const result =
+        server === master
+          ? 'It could not follow a new master after a failover.'
+          : isUnlinked
+            ? 'The master refuses its login, so it gets no writes.'
+            : 'Its link still works, but the master would refuse its next login.';
+      yield {
+        code: 'passwords-differ',
+        severity: 'advice',
+        title: isNeedless
+          ? 'A replica has a masterauth, but its master has no password'
+          : `A ${role} has ${isSet ? 'a wrong masterauth or masteruser' : 'no masterauth'}`,
+        members: [server.address],
+        reason: result,
+        evidence: [isNeedless ? { ...login, value: false } : login],
+        commands: isNeedless
+          ? [shell.set(server, 'masterauth', '')]
+          : [
+              inWords(
+                'Give every server the password for replication as its masterauth.',
+                shell.set(server, 'masterauth', PASSWORD.word),
+              ),
+            ],
+        setting: 'masterauth',
+      };
+    }
+  }
+}
+
+/** The findings about a master that lacks the replicas which it refuses. */
+function effectsOfRefusal({ master, replicas }: Group): Blame[] {
+  const unlinked = replicas.filter(({ isLinked }) => isLinked === false);
+  return [...effectsAt([master], 'no-replica'), ...effectsAt(unlinked, 'broken-replication')];
+}
+
+function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {
+  for (const group of groups) {
+    const { master } = group;
+    const rejection = master.answer?.checks.rights?.rejections.find(
+      ({ reason, object }) => reason === 'command' && REPLICATION_COMMANDS.includes(object),
+    );
+    if (rejection === undefined) continue;
+    const { user } = rejection;
+    yield {
+      code: 'broken-replication',
+      severity: 'advice',
+      title: "The replicas' ACL user lacks +psync or +replconf",
+      members: [master.address],
+      reason: `The master denies the replication commands of the user ${user}.`,
+      evidence: [fact(`${master.address} lets ${user} replicate`, false, 'ACL LOG')],
+      commands: [
+        advice('Grant them, also in the ACL file or the configuration of each server:'),
+        shell.change(master, 'ACL', 'SETUSER', user, '+ping', '+psync', '+replconf'),
+      ],
+      explains: effectsOfRefusal(group),
+    };
+  }
+}
+
+/** Neither a master nor its sentinels list a replica that has never logged in. */
+function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
+  for (const group of groups) {
+    const { master, replicas, voters } = group;
+    const { answer } = master;
+    if (answer === null || replicas.some((replica) => replicaLogin(replica, master).value !== true)) continue;
+    const common = {
+      code: 'passwords-differ',
+      severity: 'advice',
+      members: [master.address],
+      explains: effectsAt([master], 'no-replica'),
+    } as const;
+    const failedLogins = (answer.checks.rights?.rejections ?? []).filter(
+      ({ reason, count }) => reason === 'auth' && count >= MIN_REPEATED_LOGINS,
+    );
+    const areSentinelsIn =
+      readings.mode === 'cluster' || (answer.checks.rights?.subscribers?.length ?? 0) >= voters.length;
+    if (answer.atMs - (answer.syncRejectedAtMs ?? -Infinity) < MAX_RETRY_GAP_MS) {
+      yield {
+        ...common,
+        title: 'A master keeps refusing a replica that has no masterauth',
+        reason: 'The master does not list a replica before its login, so its address is unknown.',
+        evidence: [fact(`${master.address} accepts all its replicas`, false, 'INFO commandstats')],
+        commands: [advice('Set masterauth at the replicas whose log shows NOAUTH.')],
+      };
+    } else if (failedLogins.length > 0 && areSentinelsIn) {
+      const hosts = enumerated([...new Set(failedLogins.map(({ host }) => host))]);
+      yield {
+        ...common,
+        title: 'A master keeps refusing a login, as with a wrong masterauth',
+        reason: `The logins come from ${hosts}. Whether that is a replica or an application is unknown.`,
+        evidence: [fact(`${master.address} accepts the logins from ${hosts}`, false, 'ACL LOG')],
+        commands: [advice('If a replica runs there, check its masterauth and masteruser.')],
+      };
+    }
+  }
+}
+
+export function isTlsPort({ answer }: Server, port: number | null): boolean {
+  return numberIn(answer?.settings, 'tls-port') === port && port !== 0;
+}
+
+function* plainReplication({ groups, shell }: Scene): Iterable<Observation> {
+  for (const group of groups) {
+    const { master, replicas } = group;
+    for (const server of serversOf(group)) {
+      const port =
+        server === master ? numberSetting(master, 'tls-port') : numberIn(server.info, 'master_port');
+      const needsTls =
+        server === master
+          ? replicas.some((replica) => settingOf(replica, 'tls-replication') === 'yes')
+          : server.info.get('master_link_status') === 'down';
+      if (!needsTls || !isTlsPort(master, port) || settingOf(server, 'tls-replication') !== 'no') continue;
+      yield {
+        code: 'broken-replication',
+        severity: 'advice',
+        title: 'A server lacks "tls-replication yes"',
+        members: [server.address],
+        reason: 'It cannot replicate from the TLS port of another server.',
+        evidence: [fact(`${server.address} replicates with TLS`, false, 'CONFIG GET')],
+        commands: [shell.set(server, 'tls-replication', 'yes')],
+        explains: effectsAt([server], 'broken-replication'),
+      };
+    }
+  }
+}
+
+function* chainedReplicas({ groups }: Scene): Iterable<Observation> {
+  for (const { master, replicas, electors } of groups) {
+    for (const replica of electors === 'sentinels' ? replicas : []) {
+      if (replica.info.get('role') !== 'slave') continue;
+      const chained = [...listedReplicas(replica.info).values()]
+        .map((fields) => addressIn(fields))
+        .filter((address) => !replicas.some((known) => known.address === address));
+      if (chained.length === 0) continue;
+      yield {
+        code: 'disagreement',
+        severity: 'advice',
+        title: 'A replica follows another replica, so the sentinels do not know it',
+        members: chained,
+        reason: `It replicates from ${replica.address}, and is never promoted.`,
+        evidence: [fact(`${replica.address} has replicas of its own`, true, 'its INFO')],
+        commands: [advice(`If it should take part in failovers, let it follow ${master.address}.`)],
+      };
+    }
+  }
+}

@@ -1,0 +1,282 @@
+/** Diagnoses of the lines `sentinel monitor` and `sentinel myid`. */
+import { leadsToOwnMachine } from '../../../../base/platform/numeric-address.js';
+import { counted, enumerated } from '../../format.js';
+import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
+import { advice } from '../advice/step.js';
+import { answers, fact, isMaster } from '../facts/fact.js';
+import {
+  addressesOf,
+  effectsAt,
+  failoverEffects,
+  serversOf,
+  type Observation,
+  type Rule,
+  type Scene,
+} from '../findings/rule.js';
+import { flagsOf, isLocalReplica, viewOf } from '../sentinel-views.js';
+import { compareAddresses, majorityOf } from '../topology.js';
+import { effectsOfSentinels, sentinelGroups, watchersOf, type JudgedGroup } from './watchers.js';
+
+export const SENTINEL_FILE_DIAGNOSES: readonly Rule[] = [
+  loopbackMasters,
+  monitoredReplicas,
+  rivalMasters,
+  unknownMasters,
+  copiedFiles,
+  splitSentinels,
+  lowQuorums,
+];
+
+const MIN_SENTINELS = 3;
+
+export function isLoopback(address: string): boolean {
+  return leadsToOwnMachine(partsOf(address).host);
+}
+
+/** Whether the sentinels of a master are known to be more than they count themselves. */
+export function mayMissOthers(group: JudgedGroup, scene: Scene): boolean {
+  const rules = [loopbackMasters, copiedFiles, splitSentinels];
+  return group.votes.known < MIN_SENTINELS || rules.some((rule) => [...rule(scene)].length > 0);
+}
+
+function correction(name: string, address: string): string {
+  return `Stop each such sentinel, put ${address} into the line "sentinel monitor ${name}" of its file, remove the lines "sentinel known-replica", and start it again.`;
+}
+
+function* loopbackMasters(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const { name, master, voters } = group;
+    for (const { sentinel, view } of watchersOf(group)) {
+      if (!isLoopback(view.master)) continue;
+      const isAlias =
+        addressIn(view.fields) !== master.address &&
+        master.id !== '' &&
+        view.fields.get('runid') === master.id;
+      const isReplica =
+        isLocalReplica(view.fields) && [master, ...voters].some(({ address }) => !isLoopback(address));
+      if (!isAlias && !isReplica && view.replicas.every((fields) => isLoopback(addressIn(fields)))) continue;
+      const address =
+        (isAlias || isReplica) && !isLoopback(master.address)
+          ? master.address
+          : 'an address of the master that all machines reach';
+      const local = [...serversOf(group), ...voters].filter((each) => isLoopback(each.address));
+      yield {
+        code: 'loopback-address',
+        severity: isReplica ? 'at-risk' : 'advice',
+        title: 'A sentinel knows the master by a loopback address',
+        members: [sentinel.address],
+        reason: `It sends clients to ${view.master}, which ${isReplica ? 'is a replica on its own machine' : 'other machines cannot use'}, and it does not vote with sentinels that know ${name} by another address.`,
+        evidence: [fact(`${sentinel.address} monitors ${view.master}`, true, 'SENTINEL MASTERS')],
+        commands: [advice(correction(name, address))],
+        explains: [
+          ...effectsOfSentinels([sentinel], group),
+          ...effectsAt(local, 'unreachable-address', 'member-down', 'master-down'),
+        ],
+      };
+    }
+  }
+}
+
+/** The sentinels with the latest configuration. One with an older epoch has only missed a failover. */
+function currentWatchers(group: JudgedGroup): ReturnType<typeof watchersOf> {
+  const watchers = watchersOf(group);
+  const epochs = watchers.map(({ view }) => numberIn(view.fields, 'config-epoch') ?? 0);
+  const isFailingOver = watchers.some(({ view }) => flagsOf(view.fields).includes('failover_in_progress'));
+  return isFailingOver ? [] : watchers.filter((_, index) => epochs.every((epoch) => epoch <= epochs[index]));
+}
+
+function* monitoredReplicas(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const servers = serversOf(group);
+    const wrong = currentWatchers(group).flatMap(({ sentinel, view }) => {
+      const server = servers.find(({ address }) => address === view.master);
+      const isOtherMachine = isLoopback(view.master) && !isLoopback(sentinel.address);
+      return server !== undefined && isMaster(server).value === false && !isOtherMachine
+        ? { sentinel, server }
+        : [];
+    });
+    // A durable master that has stepped down is a replica until the election ends.
+    if (wrong.length === 0 || group.limits.membersOnly) continue;
+    const sentinels = wrong.map(({ sentinel }) => sentinel);
+    const replicas = [...new Set(wrong.map(({ server }) => server))];
+    const followed = addressIn(replicas[0].info, 'master_host', 'master_port');
+    yield {
+      code: 'wrong-master',
+      severity: 'at-risk',
+      title: `${wrong.length === 1 ? 'A sentinel monitors' : 'Sentinels monitor'} a replica instead of the master`,
+      members: addressesOf(sentinels),
+      reason: `Clients that ask ${wrong.length === 1 ? 'it' : 'them'} are sent to ${addressesOf(replicas).join(' or ')}, where their writes get READONLY.`,
+      evidence: replicas.map(isMaster),
+      commands: [advice(correction(group.name, followed))],
+      explains: [
+        ...effectsOfSentinels(sentinels, group),
+        ...effectsAt(replicas, 'master-down', 'no-replica', 'no-persistence'),
+      ],
+    };
+  }
+}
+
+function* rivalMasters(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const named = currentWatchers(group).map(({ view }) => view.master);
+    const masters = serversOf(group).filter(
+      (server) => named.includes(server.address) && isMaster(server).value === true,
+    );
+    if (masters.length < 2) continue;
+    yield {
+      code: 'wrong-master',
+      severity: 'at-risk',
+      title: `The sentinels monitor ${masters.length} different masters under one name`,
+      members: addressesOf(masters),
+      reason: `Clients that ask for ${group.name} write to the one or the other, so their data diverge.`,
+      evidence: masters.map(isMaster),
+      commands: [
+        advice(
+          'Decide whose data to keep, and back up the others, because a master that becomes a replica loses its data. Then give all sentinels that address in "sentinel monitor".',
+        ),
+      ],
+      explains: [
+        ...failoverEffects(group),
+        ...effectsAt([...serversOf(group), ...group.voters], 'disagreement', 'broken-replication'),
+      ],
+    };
+  }
+}
+
+function* unknownMasters(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const { master, replicas, name } = group;
+    const effects = [
+      ...failoverEffects(group),
+      ...effectsAt([master], 'master-down', 'member-down', 'no-replica', 'no-persistence'),
+    ];
+    const common = { code: 'wrong-master', severity: 'at-risk', members: [master.address] } as const;
+    if (master.info.get('cluster_enabled') === '1')
+      yield {
+        ...common,
+        title: 'The sentinels monitor a node of a cluster',
+        reason: 'A cluster does its own failovers, and its nodes reject the commands of sentinels.',
+        evidence: [fact(`${master.address} is a cluster node`, true, 'its INFO')],
+        commands: [advice(`Remove ${name} from the sentinels, and check the cluster with --cluster.`)],
+        explains: effects,
+      };
+    const isStranger = watchersOf(group).every(({ view }) => view.fields.get('runid') === '');
+    if (master.isAlive || !isStranger || replicas.length > 0 || master.problem?.isUnresolved === true)
+      continue;
+    const mayNeedTls = master.problem?.isDropped === true;
+    yield {
+      ...common,
+      title: mayNeedTls
+        ? 'The monitored address closes connections, as a TLS port does'
+        : 'No server has ever answered the sentinels at the monitored address',
+      reason: `This command gets no reply there either (${answers(master).source}).`,
+      evidence: [answers(master)],
+      commands: [
+        advice(
+          mayNeedTls
+            ? 'If it is a TLS port, the sentinels need "tls-replication yes", and this command needs --tls.'
+            : `Check the address and the port in "sentinel monitor ${name}", and that the server runs and binds that address.`,
+        ),
+      ],
+      explains: effects,
+    };
+  }
+}
+
+/** Vedette's sentinels report others with their id. Stock ones show it in the names of their connections. */
+function* copiedFiles(scene: Scene): Iterable<Observation> {
+  const sentinels = [...scene.readings.byAddress.values()].filter(({ kind }) => kind === 'sentinel');
+  const groups = sentinelGroups(scene);
+  for (const sentinel of scene.topology.sentinels) {
+    const { id, address } = sentinel;
+    const holders = sentinels.filter(({ answer }) => id !== '' && answer?.id === id);
+    const processes = new Map(holders.map((each) => [each.answer?.info.get('run_id'), each.address]));
+    const reported = holders.flatMap(
+      ({ answer }) => answer?.info.get('sentinel_duplicates')?.split(',') ?? [],
+    );
+    // A sentinel has one subscription for each name under which it monitors a server.
+    const hasTwins = groups.some(({ master }) => {
+      const names = sentinel.answer?.masters.filter((view) => view.fields.get('runid') === master.id);
+      const subscribers = master.answer?.checks.rights?.subscribers ?? [];
+      return subscribers.filter((each) => id.startsWith(each.id)).length > Math.max(1, names?.length ?? 1);
+    });
+    if (processes.size < 2 && reported.length === 0 && !hasTwins) continue;
+    const addresses = [...new Set([address, ...processes.values(), ...reported])].sort(compareAddresses);
+    const holdersText = addresses.length > 1 ? enumerated(addresses) : `${address} and another sentinel`;
+    const source = hasTwins ? "the master's CLIENT LIST" : 'SENTINEL MYID and INFO';
+    yield {
+      code: 'copied-sentinel-file',
+      severity: 'at-risk',
+      title: 'Sentinels have the same id, as after a copy of sentinel.conf',
+      members: [address],
+      reason: `${holdersText} have the same "sentinel myid", so they count as one voter.`,
+      evidence: [fact(`several processes have the id of ${address}`, true, source)],
+      commands: [
+        advice(
+          'Stop all but one of them, remove the lines "sentinel myid" and "sentinel known-sentinel" from their files, and start them again.',
+        ),
+      ],
+      explains: groups.flatMap((group) => [
+        ...effectsAt([group.master], 'no-quorum', 'even-voters', 'one-host', 'shared-host'),
+        ...effectsAt([sentinel], 'unreachable-address', 'left-over-sentinels'),
+      ]),
+    };
+  }
+}
+
+/** Sentinels find each other only under the same name. */
+function* splitSentinels(scene: Scene): Iterable<Observation> {
+  const groups = sentinelGroups(scene);
+  for (const group of groups) {
+    const { master, voters } = group;
+    const rivals = groups.filter((other) => other.master.address === master.address);
+    const strangers = (master.answer?.checks.rights?.subscribers ?? []).filter(
+      ({ id }) => !voters.some((voter) => voter.id.startsWith(id)),
+    );
+    const isSplit = rivals.some((other) =>
+      voters.some((voter) => voter.answer && !viewOf(voter, other.name)),
+    );
+    // A sentinel that has just started is unknown until its first hello.
+    const isSettled = voters.every(({ answer }) => (numberIn(answer?.info, 'uptime_in_seconds') ?? 3) >= 3);
+    const isPublishing = master.answer?.checks.rights?.rejections.every(({ reason }) => reason === 'auth');
+    if (rivals[0] !== group || !(isSplit || (strangers.length > 0 && isSettled && isPublishing === true)))
+      continue;
+    const hosts = enumerated([...new Set(strangers.map(({ host }) => host))]);
+    yield {
+      code: 'split-sentinels',
+      severity: 'advice',
+      title:
+        rivals.length > 1
+          ? 'The sentinels monitor one master under different names'
+          : 'Other sentinels monitor the master, perhaps under another name',
+      members: [master.address],
+      reason:
+        rivals.length > 1
+          ? `They call it ${enumerated(rivals.map(({ name }) => name))}, and those with different names do not vote together.`
+          : `The sentinels of ${group.name} do not know ${counted(strangers.length, 'sentinel')} on ${hosts}, so they do not vote together.`,
+      evidence: [fact('the sentinels at the master all know each other', false, "the master's CLIENT LIST")],
+      commands: [advice('Give all sentinels the same name and address in "sentinel monitor".')],
+      explains: effectsAt([master], 'no-quorum', 'even-voters', 'one-host', 'shared-host'),
+    };
+  }
+}
+
+function* lowQuorums(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const { name, voters } = group;
+    const hasty = watchersOf(group).filter(({ view }) => numberIn(view.fields, 'quorum') === 1);
+    // With different quorums the finding `settings-differ` has the advice.
+    if (voters.filter(({ isAlive }) => isAlive).length < MIN_SENTINELS || hasty.length < voters.length)
+      continue;
+    yield {
+      code: 'low-quorum',
+      severity: 'advice',
+      title: 'The quorum is only 1',
+      members: [],
+      reason: 'One sentinel with a bad link can start a failover of a working master.',
+      commands: hasty.map(({ sentinel }) =>
+        scene.shell.change(sentinel, 'SENTINEL', 'SET', name, 'quorum', majorityOf(voters.length)),
+      ),
+    };
+  }
+}

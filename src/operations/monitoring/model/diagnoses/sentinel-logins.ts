@@ -1,0 +1,179 @@
+/** Diagnoses of the passwords and permissions that sentinels need. */
+import { enumerated } from '../../format.js';
+import type { Rejection } from '../../reading/reading.js';
+import { PASSWORD, type Shell } from '../advice/shell.js';
+import { advice, inWords, type Step } from '../advice/step.js';
+import { fact } from '../facts/fact.js';
+import { peerLogin, sentinelLogin } from '../facts/logins.js';
+import {
+  addressesOf,
+  effectsAt,
+  failoverEffects,
+  serversOf,
+  type Observation,
+  type Rule,
+  type Scene,
+} from '../findings/rule.js';
+import type { Peer, Server } from '../topology.js';
+import { effectsOfSentinels, sentinelGroups, watchersOf } from './watchers.js';
+
+export const SENTINEL_LOGIN_DIAGNOSES: readonly Rule[] = [
+  refusedSentinels,
+  missingPermissions,
+  refusedPeers,
+  refusedVoteRequests,
+];
+
+const HELLO_CHANNEL = '__sentinel__:hello';
+const MONITORING_COMMANDS = ['ping', 'info', 'publish', 'subscribe'];
+
+function* refusedSentinels(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const logins = watchersOf(group).flatMap(({ sentinel }) =>
+      serversOf(group)
+        .filter((server) => monitoringRejectionsAt(server).length === 0)
+        .map((server) => ({ sentinel, server, login: sentinelLogin(sentinel, group, server) })),
+    );
+    const refused = logins.filter(({ login }) => login.value === false);
+    // A sentinel that logs in elsewhere is right, unless that is an old connection to a server with the same users.
+    const atOddServers = refused.filter(({ sentinel, server }) =>
+      logins.some(
+        (other) =>
+          other.sentinel === sentinel && other.login.value === true && !hasSameUsers(other.server, server),
+      ),
+    );
+    const ofWrongSentinels = refused.filter((each) => !atOddServers.includes(each));
+    const sentinels = [...new Set(ofWrongSentinels.map(({ sentinel }) => sentinel))];
+    const servers = [...new Set(atOddServers.map(({ server }) => server))];
+    if (sentinels.length > 0)
+      yield {
+        code: 'passwords-differ',
+        severity: 'advice',
+        title: `${sentinels.length === 1 ? 'A sentinel has' : 'Sentinels have'} a missing or wrong auth-pass`,
+        members: addressesOf(sentinels),
+        reason: `The servers of ${group.name} refuse ${sentinels.length === 1 ? 'its' : 'their'} login. A wrong auth-user has the same effect.`,
+        evidence: ofWrongSentinels.map(({ login }) => login),
+        commands: sentinels.map((sentinel) => setAuthPass(sentinel, group.name, scene.shell)),
+        setting: 'auth-pass',
+        explains: effectsOfSentinels(sentinels, group),
+      };
+    if (servers.length > 0)
+      yield {
+        code: 'passwords-differ',
+        severity: 'advice',
+        title: 'A server has another password or user than the others',
+        members: addressesOf(servers),
+        reason: 'It refuses the login of sentinels that the other servers accept.',
+        evidence: atOddServers.map(({ login }) => login),
+        commands: servers.map((server) =>
+          inWords(
+            "Give it the others' requirepass, or their ACL user for the sentinels.",
+            scene.shell.change(server, 'CONFIG', 'SET', 'requirepass', PASSWORD.word),
+          ),
+        ),
+        setting: 'auth-pass',
+        explains: effectsAt(servers, 'no-access', 'passwords-differ', 'unchecked', 'disagreement'),
+      };
+  }
+}
+
+function hasSameUsers(a: Server, b: Server): boolean {
+  const [first, second] = [a, b].map(({ answer }) => answer?.checks.rights?.users);
+  return !!first && !!second && JSON.stringify([...first]) === JSON.stringify([...second]);
+}
+
+export function setAuthPass(sentinel: Peer, name: string, shell: Shell): Step {
+  return inWords(
+    `Put the servers' password into "sentinel auth-pass ${name}", in the file or with SENTINEL SET.`,
+    shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', PASSWORD.word),
+  );
+}
+
+function monitoringRejectionsAt({ answer }: Server): Rejection[] {
+  return (answer?.checks.rights?.rejections ?? []).filter(
+    ({ object, clientName }) =>
+      object === HELLO_CHANNEL ||
+      (clientName.startsWith('sentinel-') && MONITORING_COMMANDS.includes(object)),
+  );
+}
+
+function* missingPermissions(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    for (const server of serversOf(group)) {
+      const rejections = monitoringRejectionsAt(server);
+      if (rejections.length === 0) continue;
+      const [{ user }] = rejections;
+      const objects = [...new Set(rejections.map(({ object }) => object))].sort();
+      const rules = objects.map((object) => `${object === HELLO_CHANNEL ? '&' : '+'}${object}`);
+      yield {
+        code: 'order-refused',
+        severity: 'advice',
+        title: `The sentinels' ACL user lacks ${enumerated(rules)}`,
+        members: [server.address],
+        reason: `Sentinels need that to monitor a server and to find each other, and the user ${user} is denied it.`,
+        evidence: objects.map((object) =>
+          fact(`${server.address} lets ${user} use ${object}`, false, 'ACL LOG'),
+        ),
+        commands: [
+          advice('Grant it, also in the ACL file or the configuration:'),
+          scene.shell.change(server, 'ACL', 'SETUSER', user, rules),
+        ],
+        explains: [
+          ...effectsAt([server], 'order-refused'),
+          ...(server === group.master ? effectsOfSentinels(group.voters, group) : []),
+          ...(server === group.master ? effectsAt([server], 'one-host') : []),
+        ],
+      };
+    }
+  }
+}
+
+function* refusedPeers(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const refusals = watchersOf(group)
+      .flatMap(({ sentinel }) =>
+        group.voters.map((other) => ({ other, login: peerLogin(sentinel, group.name, other) })),
+      )
+      .filter(({ login }) => login.value === false);
+    const refusing = [...new Set(refusals.map(({ other }) => other))];
+    if (refusing.length === 0) continue;
+    yield {
+      code: 'passwords-differ',
+      severity: 'advice',
+      title: `${refusing.length === 1 ? 'A sentinel refuses' : 'Sentinels refuse'} the sentinel-pass of the others`,
+      members: addressesOf(refusing),
+      reason: 'A sentinel logs in at the others with its sentinel-pass, or else with its own requirepass.',
+      evidence: refusals.map(({ login }) => login),
+      commands: refusing.map((sentinel) =>
+        inWords(
+          'Give all sentinels the same requirepass, or a sentinel-user and sentinel-pass that all accept.',
+          scene.shell.change(sentinel, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD'),
+        ),
+      ),
+      setting: 'sentinel-pass',
+      explains: [...effectsOfSentinels(refusing, group), ...effectsAt(refusing, 'no-access', 'unchecked')],
+    };
+  }
+}
+
+function* refusedVoteRequests(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    for (const sentinel of group.voters) {
+      const user = sentinel.answer?.checks.userWithoutVote;
+      if (user === undefined) continue;
+      yield {
+        code: 'order-refused',
+        severity: 'advice',
+        title: 'The ACL of the sentinel-user does not allow requests for votes',
+        members: [sentinel.address],
+        reason: `The user ${user} may not run SENTINEL IS-MASTER-DOWN-BY-ADDR.`,
+        evidence: [fact(`${sentinel.address} lets ${user} ask for its vote`, false, 'ACL DRYRUN')],
+        commands: [
+          advice('Grant it, also in the ACL file or the configuration:'),
+          scene.shell.change(sentinel, 'ACL', 'SETUSER', user, '+sentinel'),
+        ],
+        explains: group.votes.working < group.votes.needed ? failoverEffects(group) : [],
+      };
+    }
+  }
+}

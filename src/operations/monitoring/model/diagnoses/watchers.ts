@@ -1,0 +1,30 @@
+/** The sentinels of a master, as the diagnoses need them. Pure. */
+import type { SentinelView } from '../../reading/reading.js';
+import { effectsAt, failoverEffects, type Blame, type Scene } from '../findings/rule.js';
+import { viewOf } from '../sentinel-views.js';
+import type { Peer } from '../topology.js';
+
+export type JudgedGroup = Scene['groups'][number];
+
+export function sentinelGroups({ groups }: Scene): JudgedGroup[] {
+  return groups.filter(({ electors }) => electors === 'sentinels');
+}
+
+/** The sentinels that answer, and monitor a master of this name. */
+export function watchersOf({ name, voters }: JudgedGroup): { sentinel: Peer; view: SentinelView }[] {
+  return voters.flatMap((sentinel) => {
+    const view = viewOf(sentinel, name);
+    return view === undefined ? [] : { sentinel, view };
+  });
+}
+
+/** What follows if these sentinels cannot do their work. A failover depends on them only if the others are too few. */
+export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGroup): Blame[] {
+  const others = group.voters.filter(
+    (voter) => voter.isAlive && !sentinels.some(({ address }) => address === voter.address),
+  );
+  const own = effectsAt(sentinels, 'disagreement', 'no-quorum');
+  return others.length >= group.votes.needed
+    ? own
+    : [...own, ...failoverEffects(group), ...effectsAt([group.master], 'disagreement')];
+}

@@ -1,0 +1,59 @@
+/** Facts about the logins between instances. Pure. */
+import { addressIn } from '../../reading/member-text.js';
+import { fieldsFor, isPingRefused, isReached, viewOf } from '../sentinel-views.js';
+import { settingOf, type Group, type Peer, type Server } from '../topology.js';
+import { refusesPing } from '../writes.js';
+import { fact, type Fact } from './fact.js';
+
+/** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
+const MAX_ELECTION_MS = 30_000;
+
+/** Whether a server accepts the `masteruser` and `masterauth` of a replica. */
+export function replicaLogin(replica: Server, master: Server): Fact {
+  const claim = `${master.address} accepts the masterauth of ${replica.address}`;
+  const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
+  const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
+  if (user === null || password === null) return fact(claim, null, 'the settings cannot be read');
+  if (!rights?.users || !own) {
+    const required = ['', 'default'].includes(user) ? settingOf(master, 'requirepass') : null;
+    return required
+      ? fact(claim, required === password, 'CONFIG GET at both')
+      : fact(claim, null, 'the users cannot be read');
+  }
+  const known = rights.users.get(user || 'default');
+  const isAccepted =
+    known !== undefined && (!known.needsPassword || known.passwordHashes.includes(own.masterauthHash));
+  return fact(claim, isAccepted, 'ACL LIST and CONFIG GET');
+}
+
+export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group, server: Server): Fact {
+  const claim = `${server.address} accepts the login of ${sentinel.address}`;
+  const checks = sentinel.answer?.checks.own.get(name) ?? [];
+  const refusedReplicas = checks.filter(({ code }) => code === 'login-refused').map((check) => check.name);
+  if (refusedReplicas.includes(server.address)) return fact(claim, false, 'SENTINEL CKFAILOVER');
+  const view = viewOf(sentinel, name);
+  const fields = view && fieldsFor(view, server.address);
+  if (view === undefined || fields === undefined) return fact(claim, null, 'the sentinel does not know it');
+  if (isReached(fields)) return fact(claim, true, 'the sentinel gets replies to PING');
+  const isRefusedElsewhere =
+    refusedReplicas.length > 0 ||
+    view.replicas.some(
+      (each) =>
+        isPingRefused(each) && replicas.some((one) => one.address === addressIn(each) && !refusesPing(one)),
+    );
+  const mayHaveLackedReplicas = server === master && master.info.has('durable_state') && !isRefusedElsewhere;
+  const hasOtherReason = refusesPing(server) || (server.answer === null && server.problem?.kind !== 'denied');
+  return isPingRefused(fields, mayHaveLackedReplicas ? MAX_ELECTION_MS : undefined) && !hasOtherReason
+    ? fact(claim, false, 'the sentinel gets only errors for PING')
+    : fact(claim, null, 'the sentinel gets no reply that shows it');
+}
+
+export function peerLogin(sentinel: Peer, name: string, other: Peer): Fact {
+  const claim = `${other.address} accepts the login of ${sentinel.address}`;
+  const fields = viewOf(sentinel, name)?.sentinels.find((each) => each.get('runid') === other.id);
+  if (fields === undefined) return fact(claim, null, 'they do not know each other');
+  if (isPingRefused(fields)) return fact(claim, false, 'the sentinel gets only errors for PING');
+  return isReached(fields)
+    ? fact(claim, true, 'the sentinel gets replies to PING')
+    : fact(claim, null, 'the sentinel gets no reply');
+}
