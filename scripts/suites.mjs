@@ -50,7 +50,7 @@ export const GATE = ['short', 'change'];
 
 export const PARTS = {
   mutations: ['simulation/mutations/'],
-  seeds: within('simulation', 'seeds/pairs/ verdict-seeds growth'),
+  seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds growth'),
   // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
   oracles: [],
   upgrades: ['upgrade/'],
@@ -63,6 +63,7 @@ export const PARTS = {
     'interoperability cluster-migration cluster-dialects listpack-borders',
     'sentinel-libraries script-clients log-resumption tls-renewal',
   ),
+  mistakes: within('integration/mistakes', 'redis vedette'),
   backups: within('integration/backup', 'drill places providers restore whole'),
   migrations: [
     'simulation/migration/migration',

@@ -1,8 +1,9 @@
 /** Draws a topology and its mistakes, asks for the verdict, writes, kills the master or its host, and compares. */
 import type { Status, Verdict } from '../../../src/operations/monitoring/model/status.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
+import { flawsOfWording } from '../../support/status-wording.js';
 import { Bench, TIMEOUT_MS, type Layout } from './bench.js';
-import { MISTAKES, OVERLOADS } from './mistakes.js';
+import { MISTAKES, OVERLOADS, RIVALS } from './mistakes.js';
 
 export interface Case {
   readonly seed: number;
@@ -32,7 +33,7 @@ export interface Result {
 const SETTLING_MS = 5000;
 const FAILOVER_LIMIT_MS = 9000;
 const LOOK_MS = 250;
-const KNOWN = { ...MISTAKES, ...OVERLOADS };
+const KNOWN = { ...MISTAKES, ...OVERLOADS, ...RIVALS };
 
 export function drawCase(seed: number): Case {
   const random = new SeededRandom(`verdict ${seed}`);
@@ -63,8 +64,8 @@ export function drawCase(seed: number): Case {
   return { seed, layout, mistakes, victim: layout.hosts === 1 ? 'process' : pick(['process', 'host']) };
 }
 
-export async function experiment({ seed, layout, mistakes, victim }: Case): Promise<Result> {
-  const bench = new Bench(layout, seed);
+/** Starts the instances, writes the key `first`, and makes the mistakes. */
+export function breakBench(bench: Bench, { mistakes }: Case): void {
   const { world } = bench;
   bench.start((member) =>
     mistakes.flatMap(({ name, at }) => {
@@ -78,7 +79,13 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   for (const name of bench.names) bench.call(name, 'PING');
   for (const { name, at } of mistakes) for (const member of at) KNOWN[name].make?.(bench, member);
   if (mistakes.length > 0) world.advance(SETTLING_MS);
+}
 
+export async function experiment(drawn: Case): Promise<Result> {
+  const { seed, layout, victim } = drawn;
+  const bench = new Bench(layout, seed);
+  const { world } = bench;
+  breakBench(bench, drawn);
   const status = await bench.status();
   const group = status.groups.find(({ name }) => layout.mode === 'sentinel' || name.startsWith('0-'));
   const tookWrites = bench.asClient('SET', 'last', '1') === 'OK';
@@ -130,8 +137,11 @@ export function* contradictions(
   const { tookWrites, winner, winnerTookWrites, hasLostData } = outcome;
   const isGood = winnerTookWrites && !hasLostData;
   yield* faultsOfCauses(status);
+  yield* flawsOfWording(status);
   if (verdict === null) {
-    if (status.health !== 'down') yield 'there is no verdict, and the health is not down';
+    const isRefused = status.findings.some(({ code }) => code === 'unchecked');
+    if (status.health !== (isRefused ? 'at-risk' : 'down'))
+      yield `there is no verdict, and the health is ${status.health}`;
     return;
   }
   if (verdict.health === 'healthy' && !(tookWrites && isGood)) yield 'healthy, but clients have failed';

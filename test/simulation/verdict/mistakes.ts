@@ -270,3 +270,11 @@ export const OVERLOADS: Readonly<Record<string, Mistake>> = {
     }),
   },
 };
+
+/** Sentinels undo this within seconds, so it is not drawn. */
+export const RIVALS: Readonly<Record<string, Mistake>> = {
+  'a replica is promoted by hand, and gets a write': {
+    at: 'replicas',
+    make: run('REPLICAOF NO ONE', 'SET {06S}rival 1'),
+  },
+};

@@ -207,7 +207,8 @@ describe.each([
     );
     world.until(() => load.isOver, LIMIT_MS);
     world.advance(1500);
-    expect((await readingsAt(world, 'b')).overloads?.size).toBe(0);
+    const { served } = assess(await readingsAt(world, 'b'), ['vedette-cli']);
+    expect(served?.filter(({ overload }) => overload !== undefined)).toEqual([]);
   });
 });
 

@@ -28,5 +28,6 @@ export function orderLine(text: string, words: OrderWords): string {
 
 /** A member's text, without characters that would steer a terminal. */
 export function shown(text: string): string {
-  return printable(bytesFromText(text));
+  // A quote from a corrupt file may have a long run of zeros.
+  return printable(bytesFromText(text.replace(/\0+/g, '\0')));
 }

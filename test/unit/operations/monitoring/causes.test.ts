@@ -35,9 +35,9 @@ describe('vedette serve', () => {
         'b       master   up          vedette',
         'c       replica  up     0 B  vedette',
         '',
-        'AT RISK: a is down since 00:01. The cause: Connection refused. Restart a with',
-        '  the usual command line or service. If a machine is lost, replace it',
-        '  (docs/operating.md has the steps).',
+        'Details: Connecting fails (Connection refused). Restart a with the usual command',
+        '  line or service. If a machine is lost, replace it (docs/operating.md has the',
+        '  steps).',
         '',
       ].join('\n'),
     );
@@ -258,6 +258,6 @@ describe.each([
     const bench = started();
     const change = () =>
       bench.voters.forEach((name) => bench.call(name, 'SENTINEL', 'SET', NAME, 'auth-pass', 'x'));
-    expect(await added(bench, change)).toEqual(['Passwords differ']);
+    expect(await added(bench, change)).toEqual(['Sentinels have a missing or wrong auth-pass']);
   });
 });

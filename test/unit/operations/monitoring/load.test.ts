@@ -217,5 +217,5 @@ test('status names full memory also when the servers take no more clients', asyn
   ask('CONFIG', 'SET', 'maxmemory', '8mb', 'maxclients', '1');
   const text = printed(await statusAt(world, 'a')).replace(/\s+/g, ' ');
   expect(text).toMatch(/CONFIG SET maxmemory \d+mb/);
-  expect(text).toContain('It has reached maxclients');
+  expect(text).toContain('A server has reached maxclients');
 });

@@ -1,6 +1,6 @@
 /** Two causes at once give two findings of `vedette status`, whichever member is asked. */
 import { expect, test } from 'vitest';
-import { headlineOf } from '../../../../src/operations/monitoring/headline.js';
+import { headlineOf, titleOf } from '../../../../src/operations/monitoring/headline.js';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import { MISTAKES } from '../../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
@@ -61,11 +61,15 @@ test('each of two deaths has its own time', async () => {
   world.kill('c');
   world.advance(60_000);
   after(world, () => world.kill('b'));
-  expect(headlineOf(await statusAt(world, 'a'), 0)[0]).toBe('c is down since 00:00. b is down since 00:01.');
+  const { causes, timeMs } = await statusAt(world, 'a');
+  expect(causes.map((cause) => titleOf(cause, timeMs, 0))).toEqual([
+    'c is down since 00:00',
+    'b is down since 00:01',
+  ]);
 });
 
 test.each([
-  ['secret', 'c has lost its data', 'resynchronizes automatically'],
+  ['secret', 'c has lost its data', 'can resynchronize only when'],
   ['wrong', 'c is down', 'Give it the password of the others'],
 ])('a dead member and a new disk with the password "%s" are two causes', async (password, title, step) => {
   const world = after(
@@ -125,14 +129,14 @@ test('several members that give no report are one cause, and are not to be kille
   expect(causes).toMatchObject([{ members: ['b', 'c'], advice: [expect.stringContaining('--timeout')] }]);
 });
 
-test('a setting that a command has changed is one cause, with the command that takes it back', async () => {
+test('a setting that a command has changed is one cause, and a memory limit is not taken back to an unknown one', async () => {
   const world = after(formed(), (each) => {
     call(each, 'a', 'SETRANGE', 'key', '3000000', 'x');
     expect(call(each, 'a', 'CONFIG', 'SET', 'maxmemory', '2mb')).toBe('OK');
   });
   const { causes } = await statusAt(world, 'b');
   expect(causes.map(({ commands }) => commands)).toEqual([
-    [expect.stringMatching(/CONFIG SET maxmemory \d+mb$/), 'vedette group changes --revert maxmemory b'],
+    [expect.stringMatching(/CONFIG SET maxmemory \d+mb$/)],
   ]);
 });
 

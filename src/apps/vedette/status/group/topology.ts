@@ -63,7 +63,9 @@ function withShardNames(topology: Topology, group: ReportedGroup): Topology {
 }
 
 function plainTopology(group: ReportedGroup, readings: Readings): Topology {
-  const members = group.servers.filter((member) => conditionOf(member) !== 'idle');
+  const members = group.servers.filter(
+    (member) => conditionOf(member) !== 'idle' || group.list.names.includes(member.member),
+  );
   const answering = [...readings.byAddress.values()].filter(({ answer }) => answer !== null);
   const addressesOf = (kind: 'server' | 'sentinel', listed: readonly GroupServer[]): string[] => [
     ...listed.map(({ member }) => formatAddress(addressOf(member, kind))),

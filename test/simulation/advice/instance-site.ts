@@ -1,0 +1,33 @@
+/** Sentinel groups and clusters with the random mistakes of the verdict's experiment. */
+import { Bench, PASSWORD } from '../verdict/bench.js';
+import { breakBench, type Case } from '../verdict/experiment.js';
+import type { Site } from './operator.js';
+
+export function instanceSite(drawn: Case): Site {
+  const bench = new Bench(drawn.layout, drawn.seed);
+  const { world } = bench;
+  breakBench(bench, drawn);
+  const running = (): string[] =>
+    bench.names.filter((name) => !name.startsWith('sentinel') && world.member(name).isRunning);
+  return {
+    world: world.virtualWorld,
+    password: drawn.layout.login === 'none' ? '' : PASSWORD,
+    status: () => bench.status(),
+    perform: ({ targets }) => {
+      const stopped = bench.names.filter(
+        (name) => targets.includes(bench.addressOf(name)) && !world.member(name).isRunning,
+      );
+      for (const name of stopped) world.restart(name);
+      // A full disk may keep it from starting.
+      return stopped.some((name) => world.member(name).isRunning);
+    },
+    keys: () =>
+      new Set(
+        ['first', 'rival'].filter((key) =>
+          running().some((name) =>
+            world.member(name).dataService?.server.keyspace.databases[0].exists(`{06S}${key}`),
+          ),
+        ),
+      ),
+  };
+}
