@@ -15,7 +15,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'A master accepts no writes, or the monitor gets no answer. vedette status shows which.'
+          summary: 'A master accepts no writes, or no member answers.'
       - alert: VedetteCannotFailOver
         expr: >-
           max without (instance, pod, container, endpoint) (

@@ -34,7 +34,7 @@ const CHANGE = [
   ),
   ...within('unit/client', 'discovery cluster-discovery'),
   ...within('unit/operations/monitoring', 'clocks evidence small-disks load'),
-  ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group'),
+  ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group safe-advice'),
   ...within(
     'unit/engine/persistence',
     'damaged-input aof/log-position rdb/round-trip snapshot/snapshot-walk',

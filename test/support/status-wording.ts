@@ -16,7 +16,7 @@ const FLAWS: Readonly<Record<string, RegExp>> = {
 };
 
 export function* flawsOfWording(status: Status): Iterable<string> {
-  const output = printed(status);
+  const output = printed(status).trimEnd();
   const [headline, ...blocks] = output.split('\n\n');
   const paragraphs = [headline, ...blocks.filter((block) => !block.startsWith('MEMBER'))]
     .flatMap((block) => block.split(/\n(?! )/))
@@ -30,7 +30,7 @@ export function* flawsOfWording(status: Status): Iterable<string> {
     sentencesOf(paragraph.replace(/^(HEALTHY.*?|AT RISK|DOWN|advice|Details): /, '')),
   );
   for (const [index, sentence] of sentences.entries())
-    if (sentences.indexOf(sentence) < index) yield `said twice: ${sentence}`;
+    if (sentences.indexOf(sentence) < index && sentence !== 'Likewise:') yield `said twice: ${sentence}`;
   if (status.served === undefined) return;
   const text = paragraphs.join(' ');
   for (const address of status.served.flatMap(({ addresses, name }) =>

@@ -12,6 +12,9 @@ const OF_DESIGN: readonly FindingCode[] = [
   ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
 ];
 
+/** Each of these findings is about several instances together. */
+const OF_SEVERAL: readonly FindingCode[] = ['shared-host', 'open-slot'];
+
 /** The migration that the headline shows in place of the health, unless something else is wrong. */
 export function shownMigration({ migration, health }: Status): MigrationStatus | undefined {
   return health === 'healthy' || migration?.phase === 'replicating' ? migration : undefined;
@@ -56,7 +59,8 @@ export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3
     const sentences = [cause.reason, ...cause.advice]
       .flatMap(sentencesOf)
       .filter((sentence) => commands.length > 0 || cause.commands.length === 0 || !sentence.endsWith(':'))
-      .filter(isNew);
+      // The reader must see that an earlier warning also holds for these commands.
+      .flatMap((sentence) => (isNew(sentence) ? sentence : sentence.endsWith(':') ? 'Likewise:' : []));
     const text = joinedSentences(sentences);
     return isTitleNew || text !== '' || commands.length > 0 ? { cause, title, text, commands } : [];
   });
@@ -90,12 +94,12 @@ export function describeFact({ claim, value, source }: Fact): string {
 export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMembers = 3): string {
   const { title, sinceMs, isAbsence, members } = cause;
   if (sinceMs !== null) return `${title} since ${timeOf(sinceMs + utcOffsetMs, nowMs + utcOffsetMs)}`;
-  const isNamed =
-    isAbsence ||
-    members.every(
-      (member) => title.split(/,? /).includes(member.split('/')[0]) || title.split(/,? /).includes(member),
-    );
-  return isNamed ? title : `${title} (${listed(members, maxMembers)})`;
+  const isIndefinite = /^An? /.test(title);
+  const words = isIndefinite ? [] : title.split(/,? /);
+  const isNamed = isAbsence || members.every((member) => words.includes(member));
+  if (isNamed) return title;
+  const isForEach = members.length > 1 && isIndefinite && !OF_SEVERAL.includes(cause.codes[0]);
+  return `${title} (${isForEach ? 'each of ' : ''}${listed(members, maxMembers)})`;
 }
 
 /** `10:30`, with the date if that is not today. */

@@ -11,6 +11,8 @@ export interface Mistake {
   /** Matches the first line. */
   readonly cause: RegExp;
   readonly health: Health;
+  /** If it differs, because stock sentinels lack a protection. */
+  readonly healthOfRedis?: Health;
   /** The instances that the cause may name. Default: any. */
   readonly culprits?: (deployment: Deployment) => readonly Member[];
 }
@@ -43,6 +45,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     },
     cause: /auth-pass/,
     health: 'healthy',
+    healthOfRedis: 'at-risk',
     culprits: ({ sentinels }) => [sentinels[2]],
   },
   'the master has no masterauth': {

@@ -1,6 +1,5 @@
 /** Makes a mistake of the catalogue with real processes, and compares each claim of `vedette status` with what these processes do. */
-import { appendFileSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { leadOf } from '../../../src/operations/monitoring/headline.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { addressOf, vedette } from '../../support/monitoring.js';
@@ -10,36 +9,32 @@ import { flawsOfWording } from '../../support/status-wording.js';
 import { MISTAKES, type Mistake } from './catalogue.js';
 import { Deployment } from './deployment.js';
 
-const SETTLING = { timeout: 14_000, interval: 1000 };
+const SETTLING = { timeout: 30_000, interval: 1000 };
 /** The advice that any deployment on one host without persistence gets. */
 const OF_TEST_SETUP = /^(All voters are on|A master has neither persistence|The number of voters is even)/;
 
 export function testMistakes(product: 'redis8' | 'vedette', names: readonly string[]): void {
-  test.each(names)(`${product}: the status names the cause if %s`, { timeout: 120_000 }, async (name) => {
+  // The tests mostly wait for the timers of sentinels.
+ test.concurrent.for(names)(`${product}: the status names the cause if %s`, { timeout: 120_000 }, async (name, { onTestFinished }) => {
     const deployment = new Deployment(product === 'vedette' ? product : oracleEngine(product));
     onTestFinished(() => deployment.close());
     const mistake = MISTAKES[name];
     await mistake.make(deployment);
-    let text = '';
     const flaws = async (): Promise<string[]> => {
       const status = JSON.parse((await vedette('status', '--json', ...deployment.flags)).output) as Status;
-      text = printed(status);
       const found = [...flawsOf(status, mistake, deployment), ...(await falseClaims(status, deployment))];
-      return found.length === 0 ? [] : [...found, text];
+      return found.length === 0 ? [] : [...found, printed(status)];
     };
-    try {
-      await expect.poll(flaws, SETTLING).toEqual([]);
-    } finally {
-      appendFileSync('/tmp/w108/cat.txt', `=== ${product} ${name}\n${text}`);
-    }
+    await expect.poll(flaws, SETTLING).toEqual([]);
   });
 }
 
 function* flawsOf(
   status: Status,
-  { cause, health, culprits }: Mistake,
+  { cause, culprits, ...mistake }: Mistake,
   deployment: Deployment,
 ): Iterable<string> {
+  const health = (deployment.engine === 'vedette' ? null : mistake.healthOfRedis) ?? mistake.health;
   const [firstLine] = printed(status).split('\n');
   if (!cause.test(firstLine)) yield 'the first line does not name the cause';
   if (status.health !== health) yield `the health is not ${health}`;

@@ -1,5 +1,6 @@
 /** Groups of `vedette serve`, with shards and without, after random faults and mistakes. */
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
+import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, connect, formed } from '../../support/served-calls.js';
@@ -68,11 +69,18 @@ const FAULTS = {
   'full memory': (world) => {
     const ask = connect(world, 'a', 6379, 3000);
     ask('AUTH', PASSWORD);
-    // The sessions are in other shards, or expire in none, so that this shard has nothing to evict.
-    for (
-      let count = 0;
-      count < 40 && typeof ask('RPUSH', '{a}queue', 'x'.repeat(200_000)) === 'number';
-      count++
+    // This shard evicts its own sessions, and then refuses writes. The other shards keep theirs.
+    for (const bytes of [200_000, 5000]) {
+      let reply = ask('RPUSH', '{a}queue', 'x');
+      for (let count = 0; count < 60 && typeof reply === 'number'; count++)
+        reply = ask('RPUSH', '{a}queue', 'x'.repeat(bytes));
+    }
+    ask(
+      'EVAL',
+      "redis.call('DEL', KEYS[2]) redis.call('SETRANGE', KEYS[2], 500000, 'x')",
+      '2',
+      '{a}queue',
+      '{a}large',
     );
   },
 } satisfies Record<string, Fault>;
@@ -114,17 +122,19 @@ export function groupSite({ seed, shape, faults }: GroupCase): Site {
   const shards =
     shardCount === undefined ? [undefined] : Array.from({ length: shardCount }, (_, index) => index + 1);
   const start = (host: string): boolean => !world.isRunning(host) && (world.start(host), true);
+  let shown: Status | null = null;
   return {
     world: world.virtualWorld,
     password: PASSWORD,
-    status: () => {
+    status: async () => {
       // Without any member the status knows nothing, so the operator starts one.
       if (!hosts.some((host) => world.isRunning(host)))
         world.start(hosts.find((host) => !lost.has(host)) ?? hosts[0]);
-      return statusAt(
+      shown = await statusAt(
         world,
         hosts.find((host) => world.isRunning(host))!,
       );
+      return shown;
     },
     perform: ({ kind, targets }) =>
       targets
@@ -136,11 +146,7 @@ export function groupSite({ seed, shape, faults }: GroupCase): Site {
           world.terminate(host);
           // A member that the group still needs waits, until a second signal stops it.
           if (!world.holdsWithin(() => !world.isRunning(host), 5000)) world.kill(host);
-          if (kind === 'restart')
-            world.start(
-              host,
-              world.machine(hosts.find((other) => isUsual(world, other, hosts)) ?? host).options,
-            );
+          if (kind === 'restart') world.start(host, { ...world.machine(host).options, ...advisedList(shown) });
           return true;
         })
         .includes(true),
@@ -153,8 +159,9 @@ export function groupSite({ seed, shape, faults }: GroupCase): Site {
   };
 }
 
-/** Whether most machines have the list of this one. */
-function isUsual(world: ServedWorld, host: string, hosts: readonly string[]): boolean {
-  const listOf = (each: string): string => world.machine(each).options.members.join();
-  return 2 * hosts.filter((other) => listOf(other) === listOf(host)).length > hosts.length;
+/** The member list that the status tells the operator to restart with, if any. */
+function advisedList(status: Status | null): Partial<ServedOptions> {
+  const text = status?.causes.flatMap(({ advice }) => advice).join('\n') ?? '';
+  const match = /restart .* with --members ([\w,]+)(?: --witness (\w+))?/.exec(text);
+  return match === null ? {} : { members: match[1].split(','), witnesses: match.slice(2).filter(Boolean) };
 }

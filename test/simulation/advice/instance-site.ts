@@ -3,6 +3,8 @@ import { Bench, PASSWORD } from '../verdict/bench.js';
 import { breakBench, type Case } from '../verdict/experiment.js';
 import type { Site } from './operator.js';
 
+const STARTUP_MS = 3000;
+
 export function instanceSite(drawn: Case): Site {
   const bench = new Bench(drawn.layout, drawn.seed);
   const { world } = bench;
@@ -18,7 +20,8 @@ export function instanceSite(drawn: Case): Site {
         (name) => targets.includes(bench.addressOf(name)) && !world.member(name).isRunning,
       );
       for (const name of stopped) world.restart(name);
-      // A full disk may keep it from starting.
+      // With a full disk, a node exits as soon as it has to save its file.
+      if (stopped.length > 0) world.virtualWorld.advance(STARTUP_MS);
       return stopped.some((name) => world.member(name).isRunning);
     },
     keys: () =>

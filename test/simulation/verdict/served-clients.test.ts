@@ -75,7 +75,7 @@ const MISTAKES: Record<string, { directives?: string[]; make: (group: Group) => 
   'a replica is full of clients': {
     directives: ['maxclients 30'],
     make: (group) => fill(group, group.replica),
-    cause: /It refuses new clients/,
+    cause: /Its limit is maxclients/,
   },
   'the operator has given the backlog all memory': {
     directives: ['repl-backlog-follows-maxmemory no', 'repl-backlog-size 8mb', 'maxmemory 3mb'],

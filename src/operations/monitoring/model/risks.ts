@@ -59,6 +59,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       text,
       members: [member],
       fix,
+      causedBy: [blame(member, 'passwords-differ', 'wrong-master')],
     };
   }
 }

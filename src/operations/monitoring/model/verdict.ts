@@ -20,8 +20,7 @@ import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './writes.j
 /** A verdict, with the parts from which findings are made. */
 export interface Judgement {
   readonly verdict: Verdict;
-  /** The cause of the verdict's outage as a sentence. */
-  readonly outageTitle: string | null;
+  readonly cause: Outage | null;
   /** The master is gone, and no replica has taken over in the time that this needs. */
   readonly isOverdue: boolean;
   readonly votes: Election['votes'];
@@ -92,7 +91,7 @@ export function judge(group: Group, timeMs: number): Judgement {
       ...facts,
       text: textOf(facts, group, { tellsLoss, isOverdue, result: resultOf(election, outage !== null) }),
     },
-    outageTitle: cause?.title ?? null,
+    cause,
     isOverdue,
     votes,
     replicaObstacle,

@@ -11,14 +11,17 @@ export interface Outage {
   readonly title: string;
   /** A clause about the master. */
   readonly text: string;
+  /** For the reader of the title, if the text would repeat it. */
+  readonly reason?: string;
 }
 
 const TOO_FEW_REPLICAS: Outage = {
   title: 'A master has too few replicas to accept writes',
   text: 'it has too few replicas to accept writes',
+  reason: 'Fewer of them are connected and in sync than it requires.',
 };
 const DISK_FAILS: Outage = {
-  title: 'A master cannot write to its disk (MISCONF)',
+  title: 'A master replies MISCONF, because it cannot save to its disk',
   text: 'it refuses writes, because its disk is failing',
 };
 /** An idle server uses this much, so less is no cause. */
@@ -26,12 +29,16 @@ const LEAST_HOG_BYTES = 1024 * 1024;
 /** The advised limit gives the operator time, and is likely to fit the machine. A small one needs room for the backlog too. */
 const MEMORY_GROWTH = 1.25;
 const SPARE_BYTES = 2 * 1024 * 1024;
+const CLUSTER_DOWN_REASON = 'It does not reach most masters, or it finds no working master for some slots.';
 /** By the code of the reply to a write. */
 const CAUSES: ReadonlyMap<string, Outage> = new Map([
   ['MISCONF', DISK_FAILS],
   ['NOREPLICAS', TOO_FEW_REPLICAS],
   ['NOTLEADING', TOO_FEW_REPLICAS],
-  ['CLUSTERDOWN', { title: 'A master replies CLUSTERDOWN', text: 'it replies CLUSTERDOWN' }],
+  [
+    'CLUSTERDOWN',
+    { title: 'A master replies CLUSTERDOWN', text: 'it replies CLUSTERDOWN', reason: CLUSTER_DOWN_REASON },
+  ],
   [
     'TIMEOUT',
     {
@@ -70,9 +77,12 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
       : (CAUSES.get(write.code) ?? because(`it replies "${write.text}"`));
   if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
   if (write === null && answer?.checks.rights?.hasWriter === false)
-    return because('none of its users may write', 'No ACL user may write at a master');
+    return {
+      ...because('none of its users may write', 'No ACL user may write at a master'),
+      reason: 'ACL DRYRUN denies the writes of each enabled user.',
+    };
   if (!takesClients(master)) return because('it refuses new clients, because it has reached maxclients');
-  return outage === null ? null : because(outage, 'A master replies CLUSTERDOWN');
+  return outage === null ? null : { ...CAUSES.get('CLUSTERDOWN')!, text: outage };
 }
 
 function memoryOutage(master: Server): Outage {

@@ -196,10 +196,12 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnecte
   if (replyCode === 'BUSY') return { kind: 'busy', text: 'it is busy with a script or function', sinceMs };
   if (error instanceof ReplyError) return { kind: 'unexpected', text, sinceMs };
   if (!(error instanceof ClientError)) {
+    const speaksTls = text.startsWith('the server speaks TLS');
     return {
       kind: 'refused',
       text: isSystemError(error) ? printable(systemErrorText(error)) : text,
-      isDropped: ['ECONNRESET', 'EPIPE'].includes(codeOf(error)),
+      isDropped: speaksTls || ['ECONNRESET', 'EPIPE'].includes(codeOf(error)),
+      speaksTls,
       sinceMs,
     };
   }

@@ -21,6 +21,8 @@ export interface Problem {
   readonly isUnresolved?: boolean;
   /** It accepts connections, and closes them without a reply. */
   readonly isDropped?: boolean;
+  /** It has answered a TLS handshake, after it dropped a plain connection. */
+  readonly speaksTls?: boolean;
   /** It is `busy` by the report of its member, and not by its own reply. */
   readonly isReported?: boolean;
   /** Why it is `denied`: a missing or wrong password, a missing permission, protected mode, or a renamed command. */

@@ -52,6 +52,7 @@ export function assessGroup(group: ReportedGroup, probes: Readings, cli: readonl
   const source = sourceOf(group);
   return {
     ...status,
+    summary: members.named(status.summary),
     groups: status.groups.map((each, index) => ({
       ...each,
       forecast: members.named(each.forecast),

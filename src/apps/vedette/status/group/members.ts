@@ -59,7 +59,11 @@ export class Members {
       ...groups.flatMap(({ master, replicas }) => [master, ...replicas]),
       ...spares.map(({ server }) => server),
     ];
-    for (const member of [...group.names, ...hostsIn(group.layout)])
+    for (const member of [
+      ...group.names,
+      ...hostsIn(group.layout),
+      ...group.reports.flatMap(({ list }) => list.names),
+    ])
       this.names.set(member, group.nameOf(member));
     for (const server of group.servers)
       for (const address of addressesOf(server, group)) this.names.set(address, server.name);

@@ -21,7 +21,12 @@ export function notesIn(group: ReportedGroup, kinds: readonly NoteKind[]): Draft
   const isAboutLists = ({ kind, absent }: Note): boolean =>
     outliers.length > 0 && (absent === undefined ? kind === 'lists-differ' : !names.includes(absent.name));
   const drafts = new Map<string, Draft>();
-  for (const note of reports.flatMap(notesOf).map(withoutShard)) {
+  // A member with another list waits for the wrong members, and would place shards on them.
+  const notes = reports.flatMap((report) =>
+    notesOf(report).filter(({ kind }) => !outliers.includes(report) || kind !== 'information'),
+  );
+  const isComplete = outliers.length === 0 && names.every((name) => group.reportOf(name) !== undefined);
+  for (const note of notes.map(withoutShard).map((each) => (isComplete ? each : withoutRebalance(each)))) {
     const { kind, text, detail = '', command, shard } = note;
     if (!kinds.includes(kind) || troubles.includes(wordsOf(note)) || isAboutLists(note)) continue;
     // Each member tells a difference from its own side, and puts a name of its own list into a command.
@@ -34,6 +39,13 @@ export function notesIn(group: ReportedGroup, kinds: readonly NoteKind[]): Draft
     });
   }
   return [...drafts.values()];
+}
+
+/** That command fails until all members answer. */
+function withoutRebalance(note: Note): Note {
+  if (note.command?.startsWith('vedette group rebalance ') !== true) return note;
+  const detail = 'When all members run with the same list, continue with `vedette group rebalance`.';
+  return { ...note, detail, command: undefined };
 }
 
 /** A member's log needs the shard's name before the text. */

@@ -59,7 +59,7 @@ export class Shell {
   set(server: Peer, name: string, value: string | number | Blank): Step {
     if (typeof value !== 'object') return this.change(server, 'CONFIG', 'SET', name, value);
     const template = this.change(server, 'CONFIG', 'SET', name, value.word);
-    return inWords(`Set ${name} at ${server.address} to ${value.meaning}.`, template);
+    return inWords(`Set its ${name} to ${value.meaning}.`, template);
   }
 
   /** For a setting that ends an outage, and must change immediately. */
@@ -74,10 +74,10 @@ export class Shell {
   }
 
   /** Corrects the address that an instance announces. @param words the command, which ends with the directive for the IP address */
-  announce({ address }: Peer, words: readonly string[]): Step {
+  announce(_instance: Peer, words: readonly string[]): Step {
     const directive = words.at(-1)!;
     return advice(
-      `Check ${directive}, ${directive.replace(/ip$/, 'port')} and bind of ${address}, and the firewall.`,
+      `Check the firewall, and its settings ${directive}, ${directive.replace(/ip$/, 'port')} and bind.`,
       line([...this.cliWords, '-h', 'ITS_HOST', '-p', 'ITS_PORT', ...words, 'REACHABLE_IP']),
     );
   }

@@ -29,6 +29,13 @@ function outage(scene: Scene): string {
     return `It is unknown whether clients can write${where}.`;
   if (stopped.every(({ master, verdict }) => master.isSuspected && verdict.acceptsWrites.value === true))
     return `Writes${where} still succeed at the master, but a failover would lose them.`;
+  if (
+    stopped.every(
+      ({ master, electors }) =>
+        electors === 'sentinels' && master.info.get('role') === 'slave' && master.answer !== null,
+    )
+  )
+    return `Clients that ask the sentinels${where} are sent to a replica, and cannot write.`;
   const successors = stopped.flatMap(({ master, replicas, limits, verdict, isOverdue }) => {
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
@@ -61,7 +68,7 @@ function service(scene: Scene, causes: readonly Cause[]): string {
   if (unknown.length > 0 && !scene.shell.isManaged)
     return `The master${whereOf(unknown)} is running, but it is unknown whether it accepts writes.`;
   if (causes.some(({ codes }) => codes.includes('wrong-master')))
-    return 'Writes succeed at a master, but not all clients are sent to the right one.';
+    return 'Not all clients are sent to the right master.';
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length === 0)
     return causes.some(({ codes }) => codes.includes('data-differ'))

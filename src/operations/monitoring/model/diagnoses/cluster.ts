@@ -41,6 +41,7 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       ...(isAnnounced ? ['its cluster-announce-bus-port'] : []),
       ...(isOddTls ? ['its tls-cluster'] : []),
       ...(node.problem === null ? [] : ['its cluster-announce-ip']),
+      'the network',
       `the firewall for port ${port}`,
     ];
     const affected = scene.groups.filter(
@@ -51,7 +52,7 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       severity: 'advice',
       title: 'Most nodes cannot reach the cluster bus of a running node',
       members: [node.address],
-      reason: 'It answers this command, but the bus has a port of its own.',
+      reason: 'It answers this command at its port for clients.',
       evidence: failedLinks.get(node),
       commands: [advice(`At ${node.address}, check ${enumerated(suspects)}.`)],
       explains: [

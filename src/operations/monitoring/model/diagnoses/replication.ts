@@ -13,6 +13,7 @@ import {
   type Rule,
   type Scene,
 } from '../findings/rule.js';
+import { lacksReplicas } from '../writes.js';
 import { equalPassword } from '../risks.js';
 import { numberSetting, settingOf, type Group, type Server } from '../topology.js';
 
@@ -98,7 +99,11 @@ function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
 /** The findings about a master that lacks the replicas which it refuses. */
 function effectsOfRefusal({ master, replicas }: Group): Blame[] {
   const unlinked = replicas.filter(({ isLinked }) => isLinked === false);
-  return [...effectsAt([master], 'no-replica'), ...effectsAt(unlinked, 'broken-replication')];
+  return [
+    ...effectsAt([master], 'no-replica'),
+    ...effectsAt(lacksReplicas(master) ? [master] : [], 'master-down'),
+    ...effectsAt(unlinked, 'broken-replication'),
+  ];
 }
 
 function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {

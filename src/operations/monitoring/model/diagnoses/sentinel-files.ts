@@ -233,9 +233,9 @@ function* splitSentinels(scene: Scene): Iterable<Observation> {
     const strangers = (master.answer?.checks.rights?.subscribers ?? []).filter(
       ({ id }) => !voters.some((voter) => voter.id.startsWith(id)),
     );
-    const isSplit = rivals.some((other) =>
-      voters.some((voter) => voter.answer && !viewOf(voter, other.name)),
-    );
+    const isSplit =
+      rivals.length > 1 &&
+      rivals.some((other) => voters.some((voter) => voter.answer && !viewOf(voter, other.name)));
     // A sentinel that has just started is unknown until its first hello.
     const isSettled = voters.every(({ answer }) => (numberIn(answer?.info, 'uptime_in_seconds') ?? 3) >= 3);
     const isPublishing = master.answer?.checks.rights?.rejections.every(({ reason }) => reason === 'auth');

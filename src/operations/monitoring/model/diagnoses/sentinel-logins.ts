@@ -121,7 +121,6 @@ function* missingPermissions(scene: Scene): Iterable<Observation> {
         explains: [
           ...effectsAt([server], 'order-refused'),
           ...(server === group.master ? effectsOfSentinels(group.voters, group) : []),
-          ...(server === group.master ? effectsAt([server], 'one-host') : []),
         ],
       };
     }

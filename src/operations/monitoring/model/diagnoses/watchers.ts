@@ -26,5 +26,13 @@ export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGrou
   const own = effectsAt(sentinels, 'disagreement', 'no-quorum');
   return others.length >= group.votes.needed
     ? own
-    : [...own, ...failoverEffects(group), ...effectsAt([group.master], 'disagreement')];
+    : [
+        ...own,
+        ...failoverEffects(group),
+        ...effectsAt(
+          [group.master],
+          'disagreement',
+          ...(group.voters.length === 1 ? (['one-host'] as const) : []),
+        ),
+      ];
 }

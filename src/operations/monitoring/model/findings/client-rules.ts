@@ -73,7 +73,7 @@ function* fullMembers({ topology, shell }: Scene): Iterable<Observation> {
       severity: 'advice',
       title: servers.has(member) ? 'A server has reached maxclients' : 'A sentinel has reached maxclients',
       members: [member.address],
-      reason: `It refuses new clients, and ulimit -n may be the real limit. ${victims} Stop the application that leaks connections, or raise the limit.`,
+      reason: `It refuses new clients. Its limit is maxclients, or ulimit -n if that is lower. ${victims} Stop the application that leaks connections, or raise the limit.`,
       commands: servers.has(member) ? [shell.set(member, 'maxclients', MORE)] : [],
     };
   }

@@ -43,7 +43,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
     const isStopped = shell.isManaged && problems.every(({ kind }) => kind === 'refused');
     const mayNeedTls = problems.some(({ isDropped }) => isDropped === true);
     const step = mayNeedTls
-      ? 'If that is a TLS port, run this command with --tls.'
+      ? `${problems.some(({ speaksTls }) => speaksTls === true) ? 'Run' : 'If that is a TLS port, run'} this command with --tls.`
       : `Check the address, and start the ${subject} if it has stopped. If others are running, name one of those.`;
     yield {
       code: 'no-answer',
@@ -79,15 +79,17 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
 function* masterDown(scene: Scene): Iterable<Observation> {
   const { groups, shell } = scene;
   for (const group of groups) {
-    const { master, replicas, verdict, outageTitle } = group;
-    if (verdict.outage === null || outageTitle === null) continue;
+    const { master, replicas, verdict, cause } = group;
+    if (cause === null) continue;
     const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
     yield {
       code: 'master-down',
       severity: 'down',
-      title: outageTitle,
+      title: cause.title,
       members: [master.address],
-      reason: master.isAlive ? `${capitalized(verdict.outage)}.` : describeAbsence(master.problem),
+      reason: master.isAlive
+        ? (cause.reason ?? `${capitalized(cause.text)}.`)
+        : describeAbsence(master.problem),
       evidence: [verdict.acceptsWrites],
       commands:
         relieve(master, shell) ??
@@ -104,7 +106,7 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
       .filter(({ isLinked }) => isLinked !== true)
-      .map((each) => blame(each, 'broken-replication'));
+      .map((each) => blame(each, 'broken-replication', 'passwords-differ'));
   // Room for more clients would not end this outage.
   if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
@@ -161,6 +163,8 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
   const replaced = topology.spares.flatMap(({ server, role }) =>
     role === 'master' && !server.isAlive ? [server] : [],
   );
+  // Nor does a replica that has died before its master was replaced.
+  const absent = topology.spares.flatMap(({ server }) => (server.isAlive ? [] : server));
   const lacking = groups.filter(({ replicaObstacle }) => replicaObstacle !== null);
   const ofReplaced = lacking.length <= replaced.length ? blameFaulty(replaced) : [];
   for (const group of groups) {
@@ -187,7 +191,10 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
       title: titleOfObstacle(replicas),
       reason: `A failover would pass over ${replicaObstacle}.`,
       commands: commands.length > 0 ? commands : [shell.addReplica(master)],
-      causedBy: blames.length > 0 ? blames : blameFaulty([...replaced, ...absentVoters(group)]),
+      causedBy:
+        blames.length > 0
+          ? blames
+          : blameFaulty([...(group.limits.membersOnly ? absent : replaced), ...absentVoters(group)]),
     };
   }
 }
@@ -221,15 +228,9 @@ function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame
   if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
+  const ofRole = group.electors === 'sentinels' ? (['disagreement'] as const) : [];
   return [
-    blame(
-      replica,
-      'broken-replication',
-      'order-refused',
-      'passwords-differ',
-      'unwritable-file',
-      'disagreement',
-    ),
+    blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file', ...ofRole),
   ];
 }
 

@@ -2,7 +2,7 @@
 import { addressIn, partsOf } from '../../reading/member-text.js';
 import type { Problem } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
-import type { Shell } from '../advice/shell.js';
+import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, type Step } from '../advice/step.js';
 import { answers } from '../facts/fact.js';
 import { replicationLink } from '../facts/links.js';
@@ -28,6 +28,7 @@ export function describeAbsence(problem: Problem | null): string {
   if (problem === null) return 'No answer has come from there.';
   if (problem.isUnresolved === true)
     return 'The name server does not answer this machine, so the process may still be working.';
+  if (problem.speaksTls === true) return 'The port speaks TLS.';
   if (problem.isDropped === true) return 'Connections are accepted, and then closed without a reply.';
   if (problem.kind === 'refused') return `Connecting fails (${problem.text}).`;
   if (problem.kind !== 'silent') return `It cannot be read (${problem.text}).`;
@@ -86,7 +87,20 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
       ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']
       : ['CONFIG', 'SET', `${serverPrefix}-ip`];
     if (problem?.kind === 'denied') {
-      yield { ...common, code: 'no-access', ...describeDenial(problem, isSentinel) };
+      const isOdd =
+        problem.denial === 'password' &&
+        !isSentinel &&
+        allServers(topology).some(({ answer }) => answer !== null);
+      yield {
+        ...common,
+        code: 'no-access',
+        ...describeDenial(problem, isSentinel),
+        ...(isOdd && {
+          title: 'A server has another password than the others',
+          reason: 'It refuses the login of this command, which the others accept.',
+          commands: [shell.set(member, 'requirepass', PASSWORD)],
+        }),
+      };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
       // The diagnoses of the logins have the cause.
       continue;
@@ -106,7 +120,9 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
         commands: [
           problem?.isDropped === true && !shell.isManaged
             ? advice('If that is a TLS port, run this command with --tls.')
-            : shell.announce(member, announce),
+            : problem === null
+              ? advice('Check the network and the firewall between it and the voters.')
+              : shell.announce(member, announce),
         ],
       };
     } else if (!isAlive && !told.has(member.id || member.address)) {
@@ -220,7 +236,7 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
             : `It gets no new writes, and reports "${cause}".`,
         commands: [shell.at(replica, 'INFO', 'replication')],
         causedBy: [
-          replica.disagreement === null
+          replica.disagreement === null || replica.answer?.cluster
             ? { address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }
             : { address: replica.address, codes: ['disagreement'] },
         ],

@@ -18,6 +18,8 @@ const FIND_OTHERS = advice(
   'If more sentinels run, compare their files: each needs its own "sentinel myid", and all need the same name and address in "sentinel monitor".',
 );
 
+const LOWER_QUORUM = advice('Start further sentinels, or lower the quorum:');
+
 function* noQuorum(scene: Scene): Iterable<Observation> {
   for (const group of scene.groups) {
     const { known, working, needed } = group.votes;
@@ -38,7 +40,10 @@ function* noQuorum(scene: Scene): Iterable<Observation> {
       concerns: [group.master.address],
       members: addressesOf(absent),
       reason: `A failover needs ${counted(needed, 'vote')}${lack}. ${causes}`.trimEnd(),
-      commands: isTooSmall ? [...commands, scene.shell.addVoter(group.voters)] : commands,
+      commands:
+        isTooSmall && !commands.includes(LOWER_QUORUM)
+          ? [...commands, scene.shell.addVoter(group.voters)]
+          : commands,
       causedBy: isTooSmall
         ? []
         : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
@@ -93,7 +98,7 @@ function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence 
       ...demanding.flatMap((voter) =>
         keepsQuorum
           ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]
-          : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
+          : [LOWER_QUORUM, shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)],
       ),
     ],
   };

@@ -27,7 +27,7 @@ export function brokenLinksIn({ group, members }: GroupScene): Draft | null {
   const title =
     isolated.length === 1
       ? `${isolated[0]} is cut off from ${enumerated(names.filter((name) => name !== isolated[0]))}`
-      : `The network between ${enumerated(names)} is failing`;
+      : `The network between ${names.slice(0, -1).join(', ')} and ${names.at(-1)} is failing`;
   const [{ from, to, reason }] = links;
   const step = advice('Check the network, the firewalls, and the addresses that their names resolve to.');
   return {

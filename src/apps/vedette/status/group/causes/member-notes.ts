@@ -177,7 +177,8 @@ function withOtherLists(causes: readonly Draft[]): Draft[] {
   const cause = causes.find(({ setting }) => setting === LIST_SETTING);
   if (cause === undefined) return [...causes];
   const effects = causes.filter(
-    ({ code, setting = '' }) => code === 'settings-differ' && OF_LIST.includes(setting),
+    ({ code, setting = '' }) =>
+      code === 'even-voters' || (code === 'settings-differ' && OF_LIST.includes(setting)),
   );
   return replacing(causes, cause, effects);
 }

@@ -89,11 +89,22 @@ export function withReasons(causes: readonly Draft[], scene: GroupScene): Draft[
     );
     drafts = drafts.map((cause) => {
       if (!own.includes(cause)) return cause;
-      const reason = cause === own[0] ? joinedSentences([cause.reason, shown(outage.text)]) : cause.reason;
+      const reason =
+        cause === own[0]
+          ? joinedSentences([
+              cause.reason,
+              inShard(outage.text, shard.isNamedShard === true ? shard.name : undefined),
+            ])
+          : cause.reason;
       return { ...withoutReplacement(cause), reason };
     });
   }
   return drafts;
+}
+
+/** A member says the same of a shard as of a whole group. */
+function inShard(text: string, shard: string | undefined): string {
+  return shown(text).replace('The group waits', `${shard ?? 'The group'} waits`);
 }
 
 function shardOf(name: string, { groups, group, members }: GroupScene): Shard | undefined {
@@ -154,7 +165,12 @@ function withLoss(causes: readonly Draft[], shardLoss: ShardLoss, scene: GroupSc
   const ofOtherShard = causes.find(({ title }) => loss.lacksMasters === true && title === LOST_MASTERS);
   if (silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(shardLoss, scene));
   else {
-    if (emptied.length > 0) roots.push(withoutData(emptied));
+    const isEmptyMachine = (machine: string): boolean =>
+      members.all.every((each) => each.machine !== machine || each.server?.hasData === false);
+    const empty = withoutData(
+      emptied.map((name) => (isEmptyMachine(name.split('/')[0]) ? name.split('/')[0] : name)),
+    );
+    if (emptied.length > 0) roots.push(causes.find(({ title }) => title === empty.title) ?? empty);
     for (const name of (loss.outdated ?? []).map(nameOf))
       roots.push({ ...remark(outdatedTitle(name), OUTDATED_ADVICE), members: [name] });
   }
@@ -182,10 +198,11 @@ function lastResortOf(
 ): Step[] {
   const { loss, note, peers, shard } = shardLoss;
   const lacksMasters = loss.lacksMasters === true;
+  const ofShard = shardLoss.author.shard && shardName(shardLoss.author.shard);
   const absent = members.absent.filter(({ name }) => peers.includes(name));
   const isRash = absent.some(
-    ({ name, parts, member }) =>
-      (shard !== undefined && name === members.nameOf(shard.master.address) && !lacksMasters) ||
+    ({ name: server, parts, member }) =>
+      (shard !== undefined && server === members.nameOf(shard.master.address) && !lacksMasters) ||
       refusalOf(group, member) !== undefined ||
       parts.some(({ problem }) => problem?.isReached === true),
   );
@@ -199,7 +216,7 @@ function lastResortOf(
     names.length === 1
       ? ['is', 'it with an empty data directory']
       : ['are', 'them with empty data directories'];
-  const reason = advice(shown(reasonIn(note)));
+  const reason = advice(inShard(reasonIn(note), ofShard));
   const condition = `If ${enumerated(names)} ${verb} permanently lost,`;
   if (isRash || note.command === undefined || loss.best === null) {
     // When no other copy is left to wait for, the servers go on by themselves.
@@ -210,7 +227,7 @@ function lastResortOf(
   }
   // A forced master takes no writes before most members run.
   const lacksMajority = !lacksMasters && 2 * absent.length >= new Set(peers).size;
-  const text = `${condition}${lacksMajority ? ` start ${fresh}, and` : ''} continue with the data of ${loss.best}:`;
+  const text = `${condition}${lacksMajority ? ` start ${fresh}, and` : ''} continue${ofShard === undefined ? '' : ` ${ofShard}`} with the data of ${loss.best}:`;
   return [
     reason,
     lacksMajority ? processStep(text, 'start-empty', names, 'discards') : advice(text),

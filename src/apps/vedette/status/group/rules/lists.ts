@@ -20,7 +20,11 @@ const otherLists: GroupRule = function* ({ group }) {
   if (outliers.length === 0) return;
   const namesOf = (reports: readonly Report[]): string[] => reports.map(({ name }) => group.nameOf(name));
   const flagsOf = (each: MemberList): string =>
-    shown(describeList(each).replaceAll(/[^ ,]+:\d+/g, (name) => group.nameOf(name as MemberName)));
+    shown(
+      describeList(each)
+        .replace('--shards N', `--shards ${each.shardCount}`)
+        .replaceAll(/[^ ,]+:\d+/g, (name) => group.nameOf(name as MemberName)),
+    );
   const unlisted = outliers.filter(({ name }) => !list.names.includes(name));
   const listed = namesOf(outliers.filter((report) => !unlisted.includes(report)));
   const needed = unlisted.filter((report) => !isDispensable(report, unlisted, group));
@@ -48,7 +52,7 @@ const otherLists: GroupRule = function* ({ group }) {
     severity: 'at-risk',
     title: `${enumerated(namesOf(outliers))} ${outliers.length === 1 ? 'has' : 'have'} a different member list`,
     members: namesOf(outliers),
-    reason: `${lists.join(' ')} The others have ${flagsOf(list)}.`,
+    reason: `${lists.join(' ')} The group has ${flagsOf(list)}.`,
     commands: steps.filter((step) => step !== false),
     setting: LIST_SETTING,
   };

@@ -1,6 +1,12 @@
 /** Findings about the processes of the members: their troubles, hangs, ports and loads. */
 import { addressOf } from '../../../../../member/model/member-list.js';
-import { enumerated, formatDuration } from '../../../../../operations/monitoring/format.js';
+import type { Trouble } from '../../../../../member/model/report.js';
+import {
+  enumerated,
+  formatDuration,
+  joinedSentences,
+  sentencesOf,
+} from '../../../../../operations/monitoring/format.js';
 import { advice, processStep } from '../../../../../operations/monitoring/model/advice/step.js';
 import { describeAbsence } from '../../../../../operations/monitoring/model/findings/member-rules.js';
 import type { Observation } from '../../../../../operations/monitoring/model/findings/rule.js';
@@ -36,16 +42,20 @@ export function withTroubles(findings: readonly Observation[], scene: GroupScene
   const isAtRisk =
     findings.some(({ severity }) => severity === 'at-risk') ||
     groups.some(({ master }) => isTroubled(master.address));
-  const told = troubled.map(({ addresses, server, report }): Observation => {
-    const { title, text, command } = (server?.trouble ?? report?.trouble)!;
+  const troubleOf = ({ server, report }: Member): Trouble => (server?.trouble ?? report?.trouble)!;
+  const keyOf = (member: Member): string => `${member.member} ${troubleOf(member).title}`;
+  // The servers of one machine have one disk, and so one trouble.
+  const told = [...new Set(troubled.map(keyOf))].map((key): Observation => {
+    const alike = troubled.filter((member) => keyOf(member) === key);
+    const troubles = alike.map(troubleOf);
     return {
       code: 'member-trouble',
       severity: isDown ? 'down' : isAtRisk ? 'at-risk' : 'advice',
-      title: shown(title),
-      members: [addresses[0]],
-      concerns: addresses,
-      reason: shown(text),
-      commands: command === null ? [] : [group.step(command)],
+      title: shown(troubles[0].title),
+      members: alike.map(({ addresses }) => addresses[0]),
+      concerns: alike.flatMap(({ addresses }) => addresses),
+      reason: joinedSentences(troubles.flatMap(({ text }) => sentencesOf(shown(text)))),
+      commands: troubles.flatMap(({ command }) => (command === null ? [] : group.step(command))),
     };
   });
   return [
