@@ -420,8 +420,11 @@ export class GroupMachine implements Core {
     const { member } = this;
     const { record } = member;
     this.#campaignAtMs = Infinity;
-    if (record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false, []);
-    else this.#campaign(step.policy.campaignOfMaster(occasion), record, this.#replicaPromise);
+    if (record !== null) this.#campaign(step.policy.campaignOfMaster(occasion), record, this.#replicaPromise);
+    else if (member.hasLostVote(step.facts)) {
+      this.refusal = { kind: 'no-member' };
+      this.#becomeDeposed(step);
+    } else this.#becomeLeader(step, foundingRecord(member, step.facts), false, []);
   }
 
   /** This master has lost its election. */

@@ -1,5 +1,6 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
 import { Screen } from '../../../src/apps/vedette/screen.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
 import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-layout.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
@@ -106,6 +107,21 @@ testMutations([
       chaosMs: 3000,
     }),
     rules: ['layout-majority'],
+  },
+  {
+    name: 'a master of a shard that has lost its vote begins another group',
+    apply: () => patch(VoterState, 'hasLostVote', () => () => false),
+    plan: (seed) =>
+      carelessScenario(
+        seed,
+        [
+          at(300, 1200, { kind: 'damage', target: serverRole(1, 0), file: 'vote', harm: 'zeros' }),
+          at(300, 600, { kind: 'damage', target: serverRole(1, 1), file: 'vote', harm: 'removed' }),
+        ],
+        { shardCount: 1 },
+      ),
+    timings: 4,
+    rules: ['durable-writes'],
   },
   {
     name: 'accept-loss does not end the wait for lost disks',

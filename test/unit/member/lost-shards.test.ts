@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { SET_ASIDE_RETENTION_MS } from '../../../src/member/times.js';
 import { hasExpired } from '../../../src/member/decisions/removal.js';
-import { processName, type ServedWorld } from '../../simulator/serve/served-world.js';
+import { DIRECTORY, processName, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 import {
   changeLayout,
@@ -277,6 +277,26 @@ test('empty members form no new group while an unlisted one has the data', LIMIT
   world.advance(15_000);
   expect((await vedette(world, 'group accept-loss a')).status).toBe(0);
   expect(call(world, 'd', 'DBSIZE')).toBe(8);
+});
+
+test('a master without its vote continues its group, so replicas without data follow it', LIMIT, async () => {
+  const world = formed(TWO_SHARDS);
+  fill(world, 'a', 2);
+  const [master] = world.mastersOf(1);
+  const hosts = hostsOfShard(world, 1);
+  world.advance(3000);
+  for (const host of hosts) world.kill(host);
+  for (const host of hosts) {
+    const { disk } = world.virtualWorld.host(host);
+    const log = `${DIRECTORY}/shard-1/appendonlydir`;
+    if (host === master) disk.unlink(`${DIRECTORY}/shard-1/durable-group.json`);
+    else for (const name of disk.list(log)) disk.unlink(`${log}/${name}`);
+    world.start(host);
+  }
+  world.advance(15_000);
+  expect((await vedette(world, `group accept-loss ${master}`)).status).toBe(0);
+  await untilHealthy(world, master);
+  expect(call(world, master, 'DBSIZE')).toBe(8);
 });
 
 test('disks that return after accept-loss do not bring their layout back', LIMIT, async () => {
