@@ -82,7 +82,8 @@ export class ShardRole {
   followAddress({ host, port }: MemberAddress): void {
     const { context, replication } = this.parts;
     const { view } = context;
-    // A node that has lost its disk leaves an entry with the same address.
+    // A node that has lost its disk leaves an entry with the same address. After a restart neither has been heard.
+    const isMaster = (node: KnownNode): number => Number(node === view.myself.master);
     const leader = [...view.nodes]
       .filter(
         (node) =>
@@ -90,7 +91,7 @@ export class ShardRole {
           [node.host, node.hostname].includes(host) &&
           replicationPortOf(node, view) === port,
       )
-      .sort((a, b) => b.dataReceivedMs - a.dataReceivedMs)
+      .sort((a, b) => b.dataReceivedMs - a.dataReceivedMs || isMaster(b) - isMaster(a))
       .at(0);
     if (!this.hasStarted || leader === undefined) return;
     const link = replication.role?.link;
@@ -118,7 +119,8 @@ export class ShardRole {
     const isLinked = role?.link.isUp === true || role?.link.stateName === 'sync';
     // A former master keeps serving its replicas, but their acknowledgements count only at the leader.
     const leads = group.isLeading && !this.isReplacedBy(sender);
-    const hasLeader = leads || (isLinked && sender.id !== this.masterOfMasterId);
+    const isMasterGone = sender.id === this.masterOfMasterId || myself.master?.hasNoAddress === true;
+    const hasLeader = leads || (isLinked && !isMasterGone);
     const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
     const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
