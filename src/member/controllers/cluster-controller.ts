@@ -7,7 +7,7 @@ import { hasJoinedShard, masterToFollow } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { serverAddress, serverName, SHARD_BUS_OFFSET } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import { hasSlots, type Layout, type ServerReport } from '../model/report.js';
+import { hasGroupData, hasSlots, type Layout, type ServerReport } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
 import type { OwnServer } from '../components/views.js';
@@ -53,7 +53,7 @@ export class ClusterController implements Controller {
 
   describe(): ControllerReport {
     const view = this.server.view?.shared ?? null;
-    this.hasData ||= view?.isInSync === true;
+    this.hasData ||= view !== null && hasGroupData(view);
     return { hasData: this.hasData, view, sentinel: null };
   }
 
@@ -172,7 +172,7 @@ export class ClusterController implements Controller {
     const desired = ['durable-wish', voters.join(), 'durable-wish-version', String(layout.version)];
     server.ensure('membership', ['CONFIG', 'SET', ...desired]);
     const index = layout.firstOwners.indexOf(serverId(groupView.own.id, own.shard));
-    if (!placement.wasPlaced && (hasSlots(own) || own.view?.isInSync === true)) {
+    if (!placement.wasPlaced && (hasSlots(own) || hasGroupData(view.shared))) {
       placement.notePlaced();
     } else if (!placement.wasPlaced && index >= 0) {
       const range = firstSlots(index, layout.firstOwners.length).map(String);

@@ -335,6 +335,11 @@ export function hasData({ servers }: Report): boolean {
   return servers.some((server) => server.hasData);
 }
 
+/** A voter has its group's data also before the change that adds it is complete. */
+export function hasGroupData({ isInSync, isWholeVoter, recorded = [] }: ServerView): boolean {
+  return isInSync || (isWholeVoter === true && recorded.length > 1);
+}
+
 export function hasSlots({ view }: ServerReport): boolean {
   return (view?.node?.slots ?? 0) > 0;
 }
