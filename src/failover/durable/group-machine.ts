@@ -421,7 +421,7 @@ export class GroupMachine implements Core {
     const { record } = member;
     this.#campaignAtMs = Infinity;
     if (record !== null) this.#campaign(step.policy.campaignOfMaster(occasion), record, this.#replicaPromise);
-    else if (member.hasLostVote(step.facts)) {
+    else if (!step.policy.mayFoundGroup(step.facts)) {
       this.refusal = { kind: 'no-member' };
       this.#becomeDeposed(step);
     } else this.#becomeLeader(step, foundingRecord(member, step.facts), false, []);

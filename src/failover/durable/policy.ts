@@ -47,6 +47,8 @@ export interface Policy {
   watchMaster(step: Step): Campaign | null;
   campaignOnRequest(request: CampaignRequest): Campaign;
   campaignOfMaster(occasion: MasterOccasion): Campaign;
+  /** Whether a master without a record begins a group. Otherwise it waits for an elected master, or for an operator. */
+  mayFoundGroup(facts: ServerFacts): boolean;
 
   // Whom to ask.
   /** A candidate asks these addresses besides those of its record. */

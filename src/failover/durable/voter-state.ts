@@ -169,14 +169,6 @@ export class VoterState {
     return isOnlyClusterNode && (this.record?.members.length ?? 0) > 1;
   }
 
-  /**
-   * Under `vedette serve`: the node's shard has had a group, and this server has no record of it. It must not begin another one, which
-   * other servers without a vote would join.
-   */
-  hasLostVote({ declaration, electsInShard }: ServerFacts): boolean {
-    return this.record === null && declaration !== undefined && electsInShard;
-  }
-
   isOwn(id: MemberId): boolean {
     return id === this.id || this.formerIds.includes(id);
   }

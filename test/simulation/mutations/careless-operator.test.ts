@@ -1,6 +1,6 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
 import { Screen } from '../../../src/apps/vedette/screen.js';
-import { VoterState } from '../../../src/failover/durable/voter-state.js';
+import { BasePolicy } from '../../../src/failover/durable/policies/base.js';
 import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
 import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-layout.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
@@ -110,7 +110,7 @@ testMutations([
   },
   {
     name: 'a master of a shard that has lost its vote begins another group',
-    apply: () => patch(VoterState, 'hasLostVote', () => () => false),
+    apply: () => patch(BasePolicy, 'mayFoundGroup', () => () => true),
     plan: (seed) =>
       carelessScenario(
         seed,

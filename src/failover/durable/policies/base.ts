@@ -38,6 +38,11 @@ export abstract class BasePolicy implements Policy {
     return new IncumbentCampaign(this.core, occasion === 'retry');
   }
 
+  /** A node of `vedette serve` that elects in its shard has had a group. Other servers without a vote would join a second one. */
+  mayFoundGroup({ declaration, electsInShard }: ServerFacts): boolean {
+    return declaration === undefined || !electsInShard;
+  }
+
   furtherAddresses({ peers }: ServerFacts): readonly MemberAddress[] {
     return peers;
   }
