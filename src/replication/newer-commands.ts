@@ -58,6 +58,9 @@ const RULES: Readonly<Record<string, Rule>> = {
   cluster: clusterRule,
 };
 
+/** A test compares them with the table of commands. */
+export const NAMES_WITH_RULES: readonly string[] = Object.keys(RULES);
+
 const BIT_OPERATORS = ['and', 'or', 'xor', 'not'];
 const REDIS_CONDITIONS = ['ifne', 'ifdeq', 'ifdne'];
 const REDIS_STREAM_OPTIONS = ['keepref', 'delref', 'acked', 'idmp', 'idmpauto'];
@@ -68,7 +71,7 @@ const ZERO = 48;
 const CR = 13;
 const LOWER_CASE_BIT = 0x20;
 /** All names of the rules are shorter. */
-const NAME_LENGTHS = 16;
+export const NAME_LENGTHS = 16;
 
 /** The rules by the first letter and the length of their names, so that most commands need not be parsed. */
 const CANDIDATES = Array.from({ length: 256 * NAME_LENGTHS }, (): [string, Rule][] | null => null);

@@ -279,7 +279,10 @@ describe('data that a reader cannot hold', () => {
     await sendAll(redis, line, 'SET after 1');
     await untilLogged(replica, inCommands);
     await send(replica, `REPLICAOF ${redis.address.host} ${redis.address.port}`);
-    await untilLogged(replica, `${inValues}, which this server cannot hold (key 'k')`);
+    await untilLogged(
+      replica,
+      `${inValues}, which this server cannot hold. At the source, delete or convert it (key 'k')`,
+    );
     expect(await send(replica, 'KEYS *')).toEqual(['before']);
     await expect(migrate(redis, target, 'k')).rejects.toThrow(inValues);
     expect(await send(redis, 'EXISTS k')).toBe(1);

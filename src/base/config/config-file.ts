@@ -14,6 +14,7 @@ import { systemErrorText } from '../platform/system-errors.js';
 import { ConfigFileError, ConfigFileUnreadable } from './errors.js';
 import type { ConfigLine } from './errors.js';
 import { NOT_UTF8, isUtf8, textOfFile } from './file-text.js';
+import { newerLineProblem } from './newer-directives.js';
 import { trimLine } from './rewriter.js';
 import { directiveNameOf } from './server-config.js';
 import type { ServerConfig } from './server-config.js';
@@ -157,7 +158,7 @@ class ConfigReader implements LoadedLines {
     }
     if (name === 'loadmodule') return 'loadmodule is not supported, because modules are compiled for Redis';
     if (name === 'sentinel') return this.readSentinelLine(line);
-    return 'Bad directive or wrong number of arguments';
+    return newerLineProblem(name) ?? 'Bad directive or wrong number of arguments';
   }
 
   private readSentinelLine(line: ConfigLine): string | null {

@@ -3,6 +3,7 @@
  * decoders throw no other errors for any input.
  */
 import { isLaterVersion } from './dialect.js';
+import { describeNewerCode } from './newer-formats.js';
 
 /**
  * - `signature`: the magic or the version is not supported
@@ -53,7 +54,6 @@ export function unsupported(reason: string): never {
 
 /** An unknown type or opcode means damage, unless the version may have added it. */
 export function unknownCode(byte: number, version: number): never {
-  const reason = `Unknown RDB encoding type ${byte}`;
-  if (!isLaterVersion(version)) corrupt(reason);
-  return unsupported(`${reason}: this server reads only a part of format version ${version}`);
+  if (!isLaterVersion(version)) corrupt(`Unknown RDB encoding type ${byte}`);
+  return unsupported(describeNewerCode(byte, version));
 }

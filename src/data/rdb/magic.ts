@@ -1,5 +1,6 @@
 /** The first bytes of a snapshot: `REDIS` and four digits of the version, or `VALKEY` and three. */
 import { dialectOf, isReadableVersion } from './dialect.js';
+import { COMPRESSED_MAGIC, describeCompression } from './newer-formats.js';
 
 export const MAGIC_BYTES = 9;
 /** So many bytes tell a snapshot from a file of commands. */
@@ -14,6 +15,7 @@ export function magicOf(version: number): string {
 
 /** Returns the version in a magic, or the reason why this server cannot read the snapshot. */
 export function parseMagic(magic: string): number | string {
+  if (magic.startsWith(COMPRESSED_MAGIC)) return describeCompression(magic);
   const digits = /^(?:REDIS|VALKEY)([0-9]+)$/.exec(magic)?.[1];
   if (digits === undefined) return 'Wrong signature trying to load DB from file';
   const version = Number(digits);
@@ -23,5 +25,5 @@ export function parseMagic(magic: string): number | string {
 
 /** Whether a file is a snapshot. @param beginning at least {@link SIGNATURE_BYTES} of the file, or all of it */
 export function beginsWithSnapshot(beginning: string): boolean {
-  return beginning.startsWith('REDIS') || beginning.startsWith('VALKE');
+  return ['REDIS', 'VALKE', COMPRESSED_MAGIC].some((magic) => beginning.startsWith(magic));
 }

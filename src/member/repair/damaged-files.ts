@@ -2,6 +2,7 @@
 import { basename, dirname, join } from 'node:path';
 import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
+import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
 import { LOAD_FAILURE_FILE, MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import { ManifestError, parseManifest, type Manifest } from '../../engine/persistence/aof/manifest.js';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
@@ -211,7 +212,7 @@ function summaryOf(problem: string): string {
     .replaceAll(/(\\x[0-9a-f]{2}){5,}/g, (bytes) => `${bytes.slice(0, 16)}...`)
     .split('\n')
     .map((line) =>
-      line.length > MOST_LINE_LENGTH && !FAILING_DISK.test(line)
+      line.length > MOST_LINE_LENGTH && !FAILING_DISK.test(line) && !describesNewerFormat(line)
         ? `${line.slice(0, MOST_LINE_LENGTH)}...`
         : line,
     )

@@ -20,6 +20,7 @@ import {
   READ_ERROR_MS,
   RETRY_MS,
 } from '../times.js';
+import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
 
 /** A volume that is away for a moment gives this error for sound files. */
@@ -113,6 +114,15 @@ export class Repair {
       const text = `${self} cannot read its files: ${problem}. Give the member's system user read and write access to all files in ${directory}. The member then resumes automatically.`;
       return {
         title: 'A member cannot read its files',
+        text,
+        command: null,
+        isRepairable: this.hasOtherCopies,
+      };
+    }
+    if (describesNewerFormat(problem)) {
+      const text = `${self} cannot load the files of a newer server: ${problem}. Then stop this member, put the new files into ${directory}, and start it again.`;
+      return {
+        title: 'A member has files of a newer server',
         text,
         command: null,
         isRepairable: this.hasOtherCopies,

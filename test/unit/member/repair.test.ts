@@ -4,7 +4,8 @@ import { damageFiles } from '../../simulator/serve/damage.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { findLostWrite } from '../../simulator/serve/served-rules.js';
-import { DIRECTORY, type ServedOptions, type ServedWorld } from '../../simulator/serve/served-world.js';
+import { DIRECTORY, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
+import { compressedSnapshot } from '../../support/newer-files.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const LOG = /\.incr\.aof$/;
@@ -406,6 +407,20 @@ test('a member with too few databases for its data keeps its files, and names th
   expect(filesAside(world, 'c')).toEqual([]);
   expect(world.notesOf('c')).toContainEqual(expect.stringContaining('Raise `databases`'));
 });
+
+test.each([[['a']], [THREE.members]])(
+  'the group %j keeps a compressed snapshot of Valkey, and does not call it corrupt',
+  (members) => {
+    const world = new ServedWorld();
+    const { disk } = world.virtualWorld.host('a');
+    disk.put(`${DIRECTORY}/dump.rdb`, compressedSnapshot());
+    for (const host of members) world.start(host, { members });
+    world.advance(40_000);
+    expect(world.notesOf('a')).toContainEqual(expect.stringMatching(/LZ4.*CONFIG SET rdbcompression yes/));
+    expect(world.notesOf('a').join()).not.toContain('corrupt');
+    expect([world.masters, disk.text(`${DIRECTORY}/dump.rdb`)]).toEqual([[], compressedSnapshot()]);
+  },
+);
 
 test('a member says that its fsync hangs, although no reply waits for it', () => {
   const world = withKey();

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { kindOf, type Announcements } from '../../../src/replication/master/replica-kind.js';
-import { NewerCommands } from '../../../src/replication/newer-commands.js';
+import { NAME_LENGTHS, NAMES_WITH_RULES, NewerCommands } from '../../../src/replication/newer-commands.js';
 import { StreamBarriers } from '../../../src/replication/stream-barriers.js';
 import { encodeRequest } from '../../support/resp.js';
+import { ClusterWorld } from '../../support/cluster-world.js';
+import { TestServer } from '../../support/test-server.js';
 
 /** The executing kinds of a command that is written as one line; `all` if it is no newer command. */
 function executedBy(command: string | readonly string[]): string {
@@ -82,6 +84,47 @@ describe('the commands that only some replicas execute', () => {
     expect(load("server.register_function('f', f)")).toBe('valkey8 valkey9');
     expect(load("local server = redis server.register_function('f', f)")).toBe('all');
     expect(load("redis.register_function('f', function() return server.call('ping') end)")).toBe('all');
+  });
+});
+
+describe('the table of commands', () => {
+  /** Every master replicates these writes as other commands. */
+  const REWRITTEN: Readonly<Record<string, string>> = {
+    hexpire: 'HEXPIRE k 100 FIELDS 1 f',
+    hpexpire: 'HPEXPIRE k 100 FIELDS 1 f',
+    hexpireat: 'HEXPIREAT k 9999999999 FIELDS 1 f',
+    hgetex: 'HGETEX k EX 100 FIELDS 1 f',
+  };
+  const { commands } = ClusterWorld.of(1, 0).service('m1').server;
+  /** Redis 7.0 is the oldest replica that is supported. */
+  const isNewer = (version: string): boolean => Number.parseFloat(version) > 7;
+
+  it('has no write or option after Redis 7.0 without a rule in src/replication/newer-commands.ts', () => {
+    const newer = [...commands.all()].filter((command) =>
+      [command, ...(command.subcommands?.values() ?? [])].some(
+        ({ spec }) => spec.flags.includes('write') && [spec.since, ...(spec.changes ?? [])].some(isNewer),
+      ),
+    );
+    const withoutRule = newer.map(({ spec }) => spec.name).filter((name) => !NAMES_WITH_RULES.includes(name));
+    expect(withoutRule.sort()).toEqual(Object.keys(REWRITTEN).sort());
+  });
+
+  it.each(Object.entries(REWRITTEN))(
+    'needs no rule for %s, because it is replicated as a command with one',
+    (_, line) => {
+      const server = new TestServer();
+      const client = server.connect();
+      client.call('HSET', 'k', 'f', 'v');
+      const names = server
+        .propagatedBy(() => client.call(...line.split(' ')))
+        .map((each) => each.split(' ')[0]);
+      expect(names).toEqual(['HPEXPIREAT']);
+    },
+  );
+
+  it('has the command of each rule, and the search finds its name', () => {
+    expect(NAMES_WITH_RULES.filter((name) => commands.find(name) === undefined)).toEqual([]);
+    expect(NAMES_WITH_RULES.filter((name) => name.length >= NAME_LENGTHS)).toEqual([]);
   });
 });
 

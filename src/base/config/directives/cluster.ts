@@ -1,6 +1,7 @@
 /** Directives of cluster mode. */
 
 import type { DirectiveTable } from '../directive.js';
+import { withoutNewerValues } from '../newer-directives.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 const LONGEST_HOSTNAME = 255;
@@ -54,7 +55,11 @@ export const clusterDirectives = {
     max: INT_MAX,
     alias: 'cluster-slave-validity-factor',
   }),
-  'cluster-replica-no-failover': yesNo(false, { alias: 'cluster-slave-no-failover' }),
+  'cluster-replica-no-failover': withoutNewerValues(
+    yesNo(false, { alias: 'cluster-slave-no-failover' }),
+    ['if-empty'],
+    "set 'yes' or 'no'",
+  ),
   'cluster-migration-barrier': integer({ default: 1, min: 0, max: INT_MAX }),
   'cluster-allow-replica-migration': yesNo(true),
   'cluster-require-full-coverage': yesNo(true),

@@ -1,6 +1,7 @@
 /** Directives for snapshots, the append-only file and loading. */
 
 import type { DirectiveTable } from '../directive.js';
+import { withoutNewerValues } from '../newer-directives.js';
 import { savePoints } from '../special-types.js';
 import { INT_MAX, INT_MIN, SAFE_MAX, choice, integer, memory, text, yesNo } from '../value-types.js';
 
@@ -23,7 +24,11 @@ export const persistenceDirectives = {
     check: baseNameOnly('dbfilename', 'filename', true),
     protected: true,
   }),
-  rdbcompression: yesNo(true),
+  rdbcompression: withoutNewerValues(
+    yesNo(true),
+    ['lz4', 'zstd'],
+    "set 'yes' at the source too, and run SAVE there, or BGREWRITEAOF for an AOF",
+  ),
   rdbchecksum: yesNo(true, { immutable: true }),
   // Not in Redis: version 10 can be loaded by Redis 7.0, version 11 is the one of Redis 7.2.
   'rdb-version': integer({ default: 10, min: 10, max: 11 }),

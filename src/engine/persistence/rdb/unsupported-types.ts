@@ -3,6 +3,7 @@ import type { EncodingLimits } from '../../../data/keyspace/encoding-limits.js';
 import { unsupported } from '../../../data/rdb/errors.js';
 import { ValueTypeCode } from '../../../data/rdb/format.js';
 import type { RdbInput } from '../../../data/rdb/input.js';
+import { describeMissingType } from '../../../data/rdb/newer-formats.js';
 import { beginLoad, type Load } from '../../../data/value-types/index.js';
 import { readModuleName } from './module-data.js';
 
@@ -11,13 +12,12 @@ const VECTOR_SET_MODULE = 'vectorset';
 
 /** Throws MalformedPart for such a type, and reads nothing for any other. The input stands before the value. */
 export function beginSupportedLoad(type: ValueTypeCode, input: RdbInput, limits: EncodingLimits): Load {
-  if (type === ValueTypeCode.Array)
-    unsupported('The value is an array of Redis 8, which this server cannot hold');
+  if (type === ValueTypeCode.Array) unsupported(describeMissingType('an array of Redis 8'));
   if (type !== ValueTypeCode.Module) return beginLoad(type, input.version, limits);
   const name = readModuleName(input);
   return unsupported(
     name === VECTOR_SET_MODULE
-      ? 'The value is a vector set of Redis 8, which this server cannot hold'
+      ? describeMissingType('a vector set of Redis 8')
       : `The RDB file contains module data I can't load: no matching module type '${name}'`,
   );
 }

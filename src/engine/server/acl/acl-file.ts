@@ -7,6 +7,7 @@
  * because some existing files have such lines. ACL SAVE writes lines that Redis reads in the same way.
  */
 import { NOT_UTF8, isUtf8 } from '../../../base/config/file-text.js';
+import { NO_ROLES } from '../../../base/config/newer-directives.js';
 import { splitWords } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';
 import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
@@ -82,6 +83,7 @@ function readQuoted(line: string, place: string, context: RuleContext): LineCont
 
 function readWords(words: readonly string[], place: string, context: RuleContext): LineContents {
   const [keyword, username, ...rest] = words;
+  if (keyword === 'role') return { user: null, errors: `${place}: ${NO_ROLES}. ` };
   if (keyword !== 'user' || username === undefined) {
     return { user: null, errors: `${place} should start with user keyword followed by the username. ` };
   }

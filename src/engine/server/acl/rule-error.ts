@@ -2,10 +2,12 @@
  * The errors in rules of the access control list. The texts are Redis's, because clients and tests search for them
  * after "Error in ACL SETUSER modifier ...".
  */
+import { NO_ROLES } from '../../../base/config/newer-directives.js';
 
 export type RuleProblem =
   | 'unknown-command'
   | 'syntax'
+  | 'role'
   | 'pattern-after-all-keys'
   | 'pattern-after-all-channels'
   | 'bad-hash'
@@ -18,6 +20,7 @@ export type RuleProblem =
 const TEXTS: Readonly<Record<RuleProblem, string>> = {
   'unknown-command': 'Unknown command or category name in ACL',
   syntax: 'Syntax error',
+  role: `Syntax error. ${NO_ROLES}`,
   'pattern-after-all-keys':
     "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns",
   'pattern-after-all-channels':

@@ -1,4 +1,5 @@
 /** A user of the access control list: its passwords and permissions. */
+import { isRoleRule } from '../../../base/config/newer-directives.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Hashing } from '../../../base/platform/platform.js';
 import { isWord, splitWords } from '../../../base/resp/ascii.js';
@@ -145,6 +146,7 @@ export class User {
       this.others = [];
       this.hasOpenOther = false;
     } else if (isWord(rule, 'reset')) this.copyFrom(User.create(this.name, context));
+    else if (isRoleRule(rule)) return 'role';
     else return this.applyOtherRule(rule, context);
     return null;
   }

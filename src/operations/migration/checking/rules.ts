@@ -137,7 +137,7 @@ const types: Rule = function* (facts) {
     yield finding(
       'blocker',
       'types',
-      `The key ${describeKey(key)} has the type ${printable(key.type)}, which Vedette cannot hold.`,
+      `The key ${describeKey(key)} has the type ${printable(key.type)}, which Vedette cannot hold. At the source, delete or convert all keys of that type.`,
     );
   if (!isSampleComplete)
     yield finding(

@@ -4,6 +4,7 @@ import { OWN_USER_PREFIX } from '../../../instance/administration/protocol.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import type { Directive } from '../../../base/config/directive.js';
+import { isRoleRule } from '../../../base/config/newer-directives.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 
 /** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
@@ -40,6 +41,7 @@ const NAMED = [
 ] as const;
 
 const UNREADABLE = 'of the source could not be read';
+const UNSUPPORTED = 'which Vedette does not support';
 
 export const SOURCE_QUESTIONS = [
   ['ACL', 'LIST'],
@@ -64,9 +66,14 @@ export function accessOfSource(
   };
 }
 
-/** Whether a remark says that the source has refused to show something. */
-export function isUnreadable(remark: string): boolean {
-  return remark.includes(UNREADABLE);
+/** Whether a remark says that the target lacks users or settings, because they are unreadable or unsupported. */
+export function isGap(remark: string): boolean {
+  return remark.includes(UNREADABLE) || remark.includes(UNSUPPORTED);
+}
+
+/** The remark about a user that the target would refuse. */
+export function unsupportedUser(name: string, feature: string, step: string): string {
+  return `The user ${name} is not copied, because it has ${feature}, ${UNSUPPORTED}. At the source, ${step}.`;
 }
 
 function unreadable(what: string, reply: Reply): SourceAccess {
@@ -83,10 +90,21 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   const remarks: string[] = [];
   const isGroup = reply.some((line) => String(line).startsWith(`user ${OWN_USER_PREFIX}member `));
   for (const line of reply) {
-    const [, name = '', ...rules] = String(line).split(' ');
+    const [keyword, name = '', ...rules] = String(line).split(' ');
+    // Valkey 9.2 lists its roles too. Only the users that have one are affected.
+    if (keyword !== 'user') continue;
+    const role = rules.find(isRoleRule);
     // Redis 6.0 has no rules for channels.
     const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
     if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
+    else if (role !== undefined)
+      remarks.push(
+        unsupportedUser(
+          name,
+          `an ACL role (${role})`,
+          "give it the role's rules as a selector, and remove the role",
+        ),
+      );
     else if (!name.startsWith(OWN_USER_PREFIX))
       assignments.push([subjectOf('user', name), [...channels, ...rules]]);
     else if (!isGroup)

@@ -7,7 +7,8 @@ import { partsOf, type Subject } from '../../../instance/administration/changes.
 import { accessRevisionOf } from '../../backup/taking/group-access.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { accessOfSource, isUnreadable, SOURCE_QUESTIONS } from '../source/access.js';
+import { accessOfSource, isGap, SOURCE_QUESTIONS } from '../source/access.js';
+import { withoutUnknownRules } from './unknown-rules.js';
 import type { TargetState } from './state.js';
 
 const subjectsShape = v.array(v.custom<Subject>((value) => typeof value === 'string'));
@@ -39,7 +40,10 @@ export async function planAccess(
   const replies = await Promise.all(
     masters.map(({ address }) => source.servers.pipeline(address, SOURCE_QUESTIONS)),
   );
-  const shards = replies.map((each) => accessOfSource(each, hashes));
+  const shards = await withoutUnknownRules(
+    replies.map((each) => accessOfSource(each, hashes)),
+    (requests) => target.servers.pipeline(state.shards.masters[0].address, requests),
+  );
   const wanted = new Map(shards.toReversed().flatMap(({ assignments }) => assignments));
   const copied = parseJson(state.first.subjects ?? '', subjectsShape) ?? [];
   const present = new Map(accessOfSource(ofTarget, hashes).assignments);
@@ -68,7 +72,7 @@ export async function planAccess(
       .filter((subject) => differs(subject) && (wanted.has(subject) || deleted.includes(subject)))
       .map((subject) => [subject, wanted.get(subject) ?? null]),
     remarks: [...ofSource, ...ofKept],
-    gaps: [...ofSource.filter(isUnreadable), ...ofKept],
+    gaps: [...ofSource.filter(isGap), ...ofKept],
   };
 }
 

@@ -35,6 +35,16 @@ function errorOf(text: string, rest: Parameters<typeof load>[1] = {}): ConfigFil
   throw new Error('the configuration was accepted');
 }
 
+it.each([
+  ['rdbcompression LZ4', "set 'yes' at the source"],
+  ['rdbcompression zstd', "set 'yes' at the source"],
+  ['cluster-replica-no-failover if-empty', "set 'yes' or 'no'"],
+  ['role reader ~* +@read', 'as a selector'],
+  ['repl-compression lz4', 'remove the line'],
+])('the line `%s` of Valkey 9.2 is refused with its replacement', (line, step) => {
+  expect(errorOf(line).reason).toMatch(new RegExp(`Valkey 9.2.*${step}`));
+});
+
 describe('reading redis.conf', () => {
   it('accepts quotes, escapes, comments, blanks and names in any case', () => {
     const { values } = load(

@@ -4,6 +4,7 @@ import { rewritten } from '../../../../../src/operations/backup/rewriting.js';
 import { Persistence } from '../../../../../src/engine/persistence/persistence.js';
 import { withFooter } from '../../../../../src/engine/persistence/rdb/dump-payload.js';
 import { RdbOutput } from '../../../../../src/data/rdb/output.js';
+import { compressedSnapshot } from '../../../../support/newer-files.js';
 import { errorReply } from '../../../../support/resp.js';
 import { TestServer } from '../../../../support/test-server.js';
 import { readSnapshot } from './snapshot-bytes.js';
@@ -62,7 +63,7 @@ describe.each([
   });
 
   it('is refused at an unknown type, with its key', async () => {
-    const reason = `Unknown RDB encoding type 40: this server reads only a part of format version ${version}`;
+    const reason = `Unknown RDB encoding type 40: this server reads only a part of format version ${version}. At the source, delete or convert the data that need this version`;
     const snapshot = file(magic, STRING, item(40, ['k', 'v']));
     expect(() => readSnapshot(snapshot)).toThrow(`${reason} (key 'k')`);
     await expect(copied(snapshot)).rejects.toThrow(`${reason} (key 'k')`);
@@ -76,6 +77,31 @@ describe.each([
   it('is refused at an unknown opcode', () => {
     expect(() => readSnapshot(file(magic, item(0xf0, []), STRING))).toThrow(/type 240: [^(]*\(at byte/);
   });
+});
+
+it.each([
+  ['VALKEY081', 23, 'a path hash of Valkey 9.2'],
+  ['VALKEY081', 0xf2, 'forkless-policy'],
+  ['REDIS0016', 0xf1, 'BLESS'],
+  ['REDIS0017', 33, 'a Roaring bitmap'],
+  ['REDIS0017', 35, 'members that expire'],
+  ['REDIS0015', 33, 'Unknown RDB encoding type 33'],
+])('%s with the code %d is refused by name, with a step for the source', async (magic, code, name) => {
+  const snapshot = file(magic, STRING, item(code, ['k', 'v']));
+  const reason = new RegExp(`(?=.*At the source).*${name}`);
+  expect(() => readSnapshot(snapshot)).toThrow(reason);
+  await expect(copied(snapshot)).rejects.toThrow(reason);
+});
+
+it.each([
+  [1, 'LZ4'],
+  [2, 'Zstandard'],
+  [9, 'an unknown codec'],
+])('a snapshot that Valkey has compressed with the codec %d is refused as %s', async (codec, name) => {
+  const snapshot = Buffer.from(compressedSnapshot(codec), 'latin1');
+  const reason = new RegExp(`compressed with ${name} .*CONFIG SET rdbcompression yes`);
+  expect(() => readSnapshot(snapshot, [1])).toThrow(reason);
+  await expect(copied(snapshot)).rejects.toThrow(reason);
 });
 
 describe.each([3, 600])('a hash of a template with %d fields', (count) => {

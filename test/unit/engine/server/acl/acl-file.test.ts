@@ -20,6 +20,13 @@ function errorsOf(text: string): string {
 }
 
 describe('an ACL file', () => {
+  test('the roles of Valkey 9.2 are refused by name, and the advised selector is accepted', () => {
+    expect(errorsOf('role reader ~* +@read\nuser a on role=reader\n')).toMatch(
+      /^u.acl:1: ACL roles .* u.acl:2: .*ACL roles .* as a selector/,
+    );
+    expect(errorsOf('user a on (~* +@read)\n')).toBe('');
+  });
+
   test('a written file is read back unchanged', () => {
     const text =
       'user alice on sanitize-payload ~* resetchannels +@all\n' +
