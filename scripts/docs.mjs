@@ -1,10 +1,14 @@
 /** `npm run docs`: writes the generated parts of the manual. It needs the build. Tests check that they are current. */
 import { writeFileSync } from 'node:fs';
 import { writeCommandTable } from './reference/command-table.mjs';
+import { commandsPage } from './reference/commands-page.mjs';
+import { metricsPage } from './reference/metrics-page.mjs';
 import { namesInCode } from './reference/names.mjs';
 import { mismatchesOf, settingsPage } from './reference/settings-page.mjs';
 
-writeFileSync(new URL('../docs/reference/settings.md', import.meta.url), settingsPage());
+const pages = { settings: settingsPage(), commands: await commandsPage(), metrics: metricsPage() };
+for (const [name, text] of Object.entries(pages))
+  writeFileSync(new URL(`../docs/reference/${name}.md`, import.meta.url), text);
 await writeCommandTable();
 for (const mismatch of mismatchesOf(namesInCode())) {
   console.error(mismatch);

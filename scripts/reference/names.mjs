@@ -14,11 +14,17 @@ const COMMENT = /^\s*(\/\*|\*|\/\/).*$/gm;
 /** The folders whose code answers no client. */
 const OUTSIDE = /^(apps|base\/platform|client|operations\/(check|dashboard|monitoring))\//;
 
-function namesIn(isSearched, pattern) {
-  const names = readdirSync(SOURCE, { recursive: true })
+/** The text of each source file, without comments. */
+export function sourceTexts(isSearched = () => true) {
+  return readdirSync(SOURCE, { recursive: true })
     .map((file) => file.replaceAll(sep, '/'))
     .filter((file) => file.endsWith('.ts') && isSearched(file))
-    .flatMap((file) => [...readFileSync(join(SOURCE, file), 'utf8').replace(COMMENT, '').matchAll(pattern)])
+    .map((file) => readFileSync(join(SOURCE, file), 'utf8').replace(COMMENT, ''));
+}
+
+function namesIn(isSearched, pattern) {
+  const names = sourceTexts(isSearched)
+    .flatMap((text) => [...text.matchAll(pattern)])
     .map(([, name]) => name);
   return [...new Set(names)].sort();
 }

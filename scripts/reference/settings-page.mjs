@@ -1,6 +1,7 @@
 /** Makes docs/reference/settings.md from the names in the code and their lines. */
 import { readFileSync } from 'node:fs';
 import { LINES } from './lines.mjs';
+import { code, GENERATED, table as markdownTable } from './markdown.mjs';
 import { defaultOf, directivesOf, documentedCodes } from './names.mjs';
 
 const STOCK_NAMES = new Set(
@@ -30,11 +31,12 @@ export function mismatchesOf(names) {
   });
 }
 
+/** The first cell of each row lists names. */
 function table(titles, rows) {
-  const row = (cells) => `| ${cells.join(' | ')} |`;
-  const code = (key) => key.replaceAll(/\S+/g, '`$&`').replaceAll(' ', ', ');
-  const body = rows.map(([key, ...cells]) => row([code(key), ...cells.flat()]));
-  return [row(titles), `${'|---'.repeat(titles.length)}|`, ...body].join('\n');
+  return markdownTable(
+    titles,
+    rows.map(([key, ...cells]) => [key.split(' ').map(code).join(', ')].concat(cells.flat())),
+  );
 }
 
 /** The directives that the members depend on, in one row for each way to change them. */
@@ -56,7 +58,7 @@ export function settingsPage() {
   const errorTables = ERROR_CLASSES.map(([name, file]) =>
     table([`\`${name}\``, 'cause'], documentedCodes(file, `${name}Code`)),
   );
-  return `<!-- \`npm run docs\` writes this page from scripts/reference/. -->
+  return `${GENERATED}
 
 # Settings, errors, events and INFO fields
 
@@ -76,7 +78,7 @@ Under \`vedette serve\` each directive, including Redis's, has one of three owne
 
 | owner | \`CONFIG SET\` | directives |
 |---|---|---|
-| the group | [changes it at all members](member.md#users-and-settings), persistently, unless the value is [harmful](member.md#harmful-values) | all that this section does not name |
+| the group | [changes it at all members](member.md#users-and-settings), persistently, unless the value is [harmful](member.md#refused-commands) | all that this section does not name |
 | one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
 | the members | refuses another value | those of the next table |
 

@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
 import type { Failover } from '../../src/operations/monitoring/history/failovers.js';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
-import { ROOT, shellBlocks } from '../support/documentation.js';
+import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
 import { freeFirstPort, freePort, freePorts } from '../support/ports.js';
 import { needs, pathOf } from '../support/programs.js';
@@ -73,6 +73,9 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   await expect.poll(metrics, WAIT).toContain('vedette_failover_phase_seconds_count{phase="announcement"} 1');
   expect(await metrics()).toContain(`redis_up{addr="${master}"} 0`);
   expect(await metrics()).toContain('vedette_failovers_total 1');
+  const emitted = (await metrics()).match(/(?<=^# TYPE )\w+/gm)!;
+  const reference = textOf('docs/reference/metrics.md');
+  expect(emitted.filter((name) => !reference.includes(`\`${name}\``))).toEqual([]);
 });
 
 test('status and the page work with TLS, and the page can require a certificate', async () => {

@@ -52,7 +52,7 @@ Modes, instead of a command:
   --lru-test <keys>    simulate a cache where 20 percent of the keys get 80 percent of the requests
   --pipe               send RESP from standard input; --pipe-timeout <seconds> (30; 0: no timeout)
   --rdb <file>         save a snapshot (-: to standard output); --functions-rdb <file>: of the functions only
-  --replica            print the replication stream of the master
+  --replica, --slave   print the replication stream of the master
   --eval <file> key ... , argument ...  run a Lua script
 
 Output:

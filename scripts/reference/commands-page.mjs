@@ -1,0 +1,134 @@
+/** Makes docs/reference/commands.md from the help of the executables. */
+import { EXIT_STATUSES, OTHER_EXECUTABLES, PAGES, SHARED_OPTIONS, VARIABLES } from './command-lines.mjs';
+import { outputOf, subcommands } from './help-texts.mjs';
+import { code, GENERATED, table } from './markdown.mjs';
+
+const VARIABLE = /(?:, | ?\()env: (\w+)\)$/;
+const MEMBER_ARGUMENT = 'member';
+
+const anchorOf = (title) => title.toLowerCase().replaceAll(' ', '-');
+const linkTo = (title, text = title) => `[${text}](#${anchorOf(title)})`;
+const isSameRow = (a, b) => a[0] === b[0] && a[1] === b[1];
+const block = (text) => `\`\`\`text\n${text}\n\`\`\``;
+
+/** Marks the flags, variables and placeholders in a text of the help. */
+function prose(text) {
+  return text.replaceAll(/`[^`]*`|(?<![\w-])(?:--[a-z][\w-]*|(?:VEDETTE|REDISCLI)_\w+|<\w+>)/g, (word) =>
+    word.startsWith('`') ? word : code(word),
+  );
+}
+
+function sentence(text) {
+  return `${prose(text[0].toUpperCase() + text.slice(1))}.`;
+}
+
+function optionsTable(rows) {
+  const variables = rows.map(([, meaning]) => VARIABLE.exec(meaning)?.[1]);
+  const cells = rows.map(([term, meaning]) => [
+    code(term),
+    prose(meaning.replace(VARIABLE, (found) => (found.startsWith(',') ? ')' : ''))),
+  ]);
+  if (variables.every((name) => name === undefined)) return table(['option', 'meaning'], cells);
+  return table(
+    ['option', 'meaning', 'variable'],
+    cells.map((row, index) => row.concat(variables[index] === undefined ? '' : code(variables[index]))),
+  );
+}
+
+function sharedOptionsOf(commands) {
+  return Object.entries(SHARED_OPTIONS).map(([title, [name, ...flags]]) => {
+    const { options } = commands.find((command) => command.name === name);
+    const [first, last] = flags.map((flag) => options.findIndex(([term]) => term.split(' ').includes(flag)));
+    if (first === -1 || last < first) throw new Error(`${name} lacks the ${title} ${flags.join(' to ')}`);
+    return { title, rows: options.slice(first, last + 1) };
+  });
+}
+
+const hasRow = (rows, row) => rows.some((other) => isSameRow(row, other));
+
+/** Moves the options that all subcommands of a command have to that command. */
+function withCommonOptionsAtParents(commands) {
+  const parentOf = ({ name }) => name.replace(/ \S+$/, '');
+  const commonOptionsOf = (name) => {
+    const children = name === 'vedette' ? [] : commands.filter((each) => parentOf(each) === name);
+    return children[0]?.options.filter((row) => children.every(({ options }) => hasRow(options, row))) ?? [];
+  };
+  return commands.map((command) => {
+    const inherited = commonOptionsOf(parentOf(command));
+    const own = command.options.filter((row) => !hasRow(inherited, row));
+    return { ...command, options: [...commonOptionsOf(command.name), ...own] };
+  });
+}
+
+function exitStatusOf(name) {
+  return name in EXIT_STATUSES ? [`Exit status: ${EXIT_STATUSES[name]}.`] : [];
+}
+
+function sectionOf(command, sets) {
+  const { name, usage, description, options, remarks, isParent } = command;
+  const used = sets.filter(({ rows }) => rows.every((row) => hasRow(options, row)));
+  const own = [...command.arguments.filter(([term]) => term !== MEMBER_ARGUMENT), ...options].filter(
+    (row) => !used.some(({ rows }) => hasRow(rows, row)),
+  );
+  const links = used.map(({ title }) => linkTo(title, title.replace(/ options$/, '')));
+  const introduction = [
+    ...(isParent ? [] : [`${code(usage)}:`]),
+    sentence(description),
+    ...(name in PAGES ? [`See ${PAGES[name]}.`] : []),
+    ...(isParent ? ['These options apply to all its subcommands.'] : []),
+    ...(links.length > 0 ? [`Shared options: ${links.join(', ')}.`] : []),
+  ];
+  return [
+    `${'#'.repeat(name.split(' ').length)} ${name}`,
+    introduction.join(' '),
+    ...(own.length > 0 ? [optionsTable(own)] : []),
+    ...remarks.map((text) => (text.includes('\n  ') ? block(text) : prose(text))),
+    ...exitStatusOf(name),
+  ].join('\n\n');
+}
+
+export async function commandsPage() {
+  const [, ...commands] = await subcommands();
+  const shared = sharedOptionsOf(commands);
+  const sections = withCommonOptionsAtParents(commands).map((command) => sectionOf(command, shared));
+  const others = Object.entries(OTHER_EXECUTABLES).map(([name, calls]) =>
+    [`## ${name}`, ...calls.map((args) => block(outputOf(name, ...args))), ...exitStatusOf(name)].join(
+      '\n\n',
+    ),
+  );
+  const index = [...commands.map(({ name }) => name), ...Object.keys(OTHER_EXECUTABLES)]
+    .filter((name) => name.split(' ').length <= 2)
+    .map((name) => linkTo(name, name.replace('vedette ', '')));
+  const [, memberMeaning] = commands
+    .flatMap((each) => each.arguments)
+    .find(([term]) => term === MEMBER_ARGUMENT);
+  const variables = Object.entries(VARIABLES).map(([names, line]) => [
+    names.split(' ').map(code).join(', '),
+    line,
+  ]);
+  return `${GENERATED}
+
+# Commands
+
+${index.join(', ')}; ${linkTo('Environment variables', 'environment variables')}.
+
+- The argument \`[member]\` is ${prose(memberMeaning)}.
+- A duration takes a unit: \`500ms\`, \`3s\`, \`30m\`, \`6h\`, \`7d\` or \`4w\`. For a \`<time>\`, a bare number means milliseconds.
+- The exit status is 0 after success and 1 after a failure, unless the command's section says more.
+- Every command has \`--help\`, and every executable has \`--version\`.
+
+${[...sections, ...others].join('\n\n')}
+
+## Shared options
+
+[Command-line tools](programs.md#logins) says which password takes precedence.
+
+${shared.map(({ title, rows }) => `### ${title}\n\n${optionsTable(rows)}`).join('\n\n')}
+
+## Environment variables
+
+Most variables stand beside their options above. \`--exec\` [passes others](control.md#variables) to your program. These are the rest:
+
+${table(['variable', 'meaning'], variables)}
+`;
+}
