@@ -6,14 +6,14 @@
 export const LINES = {
   directives: {
     'min-replicas-to-acknowledge':
-      'replicas that must have a write before its reply; above 0 is [durable mode](../durability.md)',
+      'replicas that must have a write before its reply; above 0 is [durable mode](durability.md#durable-mode-on-manually-configured-servers)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
     'durable-group-file': 'the [voting state](durability.md#the-group-file), in `dir`',
     'durable-election-timeout':
       'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
     'durable-down-when-refused':
       "with that timeout they elect immediately when the master's port refuses connections",
-    'durable-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the master that they elect',
+    'durable-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the master that they elect',
     'durable-handicap': '0 to 15; the lowest takes over among equal replicas. `vedette serve` measures it',
     'memory-limit-floor':
       'a master evicts nothing below this. `vedette serve` sets it for [data of a larger master](member.md#memory)',
@@ -28,7 +28,7 @@ export const LINES = {
       'host and port of the [witness](../production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master switches over before it shuts down',
     'replica-refuse-empty-master':
-      'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
+      'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
     'aof-checksum':
       'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served; on under `vedette serve`',
     'consistency-check-interval':
@@ -41,13 +41,13 @@ export const LINES = {
       'users that can [log in beyond `maxclients`](member.md#too-many-clients), space-separated in one argument',
     'aof-resume-replication':
       '[resynchronize partially](persistence.md#after-a-restart) after loading the AOF',
-    'cluster-down-when-refused': '[replace a dead master immediately](../fast-failover.md)',
+    'cluster-down-when-refused': '[replace a dead master immediately](failover.md#a-dead-master)',
     'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
     'cluster-forget-timeout':
-      'milliseconds until [a failed node is forgotten](../guards.md#addresses-that-are-gone); 0 is never',
-    'cluster-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
+      'milliseconds until [a failed node is forgotten](failover.md#stale-addresses); 0 is never',
+    'cluster-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
     'cluster-replace-unwritable-master':
-      'replace [a master that cannot write](../guards.md#a-master-that-cannot-write)',
+      'replace [a master that cannot write](failover.md#a-master-that-cannot-write)',
     'cluster-shard-elections':
       'a durable shard [elects its master by itself](../internals/cluster.md#shard-elections), once all nodes have this setting',
     'session-max-reply-bytes': 'unconfirmed replies that one [session](proxy.md#each-command-once) keeps',
@@ -66,10 +66,10 @@ export const LINES = {
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {
-    'down-when-refused': '`yes`: [replace a dead master immediately](../fast-failover.md)',
+    'down-when-refused': '`yes`: [replace a dead master immediately](failover.md#a-dead-master)',
     'forget-after-milliseconds':
-      'when [lost replicas and sentinels are forgotten](../guards.md#addresses-that-are-gone)',
-    'preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
+      'when [lost replicas and sentinels are forgotten](failover.md#stale-addresses)',
+    'preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
   },
   /** Whether the command was executed, and the cause. Codes of Redis are here if Vedette has a further cause for them. */
   errors: {
@@ -91,7 +91,7 @@ export const LINES = {
     ],
     CONFLICT: ['no', 'to `vedette migrate`: another step has changed the state of the migration'],
     UNAPPLIED: ['in part', 'to `vedette migrate`: a write of the batch has failed'],
-    NOTSAFE: ['no', 'the promotion [could lose a write](../durability.md#force-a-promotion)'],
+    NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
     MASTERDOWN: [
       'no',
       'proxy: no master accepted the command within `--max-wait`, or the waiting commands exceed a byte limit',
@@ -133,7 +133,7 @@ export const LINES = {
   },
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
-    '-down-when-refused': 'the timeout applies, to stop a [chain of failovers](../fast-failover.md)',
+    '-down-when-refused': 'the timeout applies, to stop a [chain of failovers](failover.md#a-dead-master)',
     '+empty-master': 'a replica refuses a master that has returned empty',
     '-failover-refused': 'no failover begins; the reason follows `#`',
     '-slave -sentinel -master': 'a lost instance was forgotten',

@@ -4,6 +4,13 @@
  *
  *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--slowdown PERCENT]
  *
+ * | `get-set`, `group-get-set` | one client sends single GETs and SETs, to a server or through the proxy of three members |
+ * | `pipelines`                | 50 clients send eleven commands at a time, on all types                                  |
+ * | `rate-limiter`             | 50 clients send a script with INCR and PEXPIRE                                           |
+ * | `publish`                  | ten clients publish to five subscribers                                                  |
+ * | `bullmq`                   | jobs are added, taken and completed, 16 at a time                                        |
+ * | `group-writes`             | 50 clients send SETs through that proxy                                                  |
+ *
  * `--slowdown` tests the comparison itself: the checkout does that much extra work, which is not counted as work.
  */
 import { mkdtempSync, rmSync } from 'node:fs';

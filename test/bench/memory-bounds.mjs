@@ -1,6 +1,11 @@
 /**
  * Measures the resident memory of a cache under eviction, of a server after mass deletion, and of a replica that
- * resynchronizes repeatedly. docs/internals/benchmarks.md describes the method. It needs Linux.
+ * resynchronizes repeatedly. It needs Linux.
+ *
+ * - `eviction`: with `maxmemory 200mb` and `allkeys-lru` it writes 1.5 times that amount in values of 100 bytes, then of 4 kB, 20 kB, 1 MB
+ *   and 100 bytes again. Each type has a fresh server.
+ * - `deletion`: it writes 200 MB of strings of one of these sizes, deletes nine keys in ten, and sends a PING every millisecond for five seconds.
+ * - `replica`: a replica copies 200 MB of four types four times.
  *
  *   npm run bench -- memory-bounds [eviction] [deletion] [replica] [--server PROGRAM] [--maxmemory-mb 200] [--type hash]
  */

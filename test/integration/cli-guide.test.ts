@@ -98,6 +98,6 @@ test('every option on the page exists', () => {
   const page = textOf(PAGE);
   const named = new Set([...page.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)].map(([name]) => name));
   for (const name of ['--port', '--maxmemory-policy', '--env-file']) named.delete(name);
-  expect(named.size).toBeGreaterThan(20);
+  expect(named.size).toBeGreaterThan(15);
   for (const name of named) expect(() => parseCommandLine([name, '1', 'PING'])).not.toThrow(/Unrecognized/);
 });

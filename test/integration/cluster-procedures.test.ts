@@ -10,7 +10,9 @@ import { SteadyWriter } from '../support/steady-writer.js';
 
 const LIMIT_MS = 180_000;
 const quote = quotesOf('docs/cluster.md');
-const quoteOfDurability = quotesOf('docs/durability.md');
+const quoteOfDurability = quotesOf(
+  'docs/reference/durability.md#durable-mode-on-manually-configured-servers',
+);
 
 /** Starts a node on each of these hosts. */
 async function startNodes(hosts: readonly string[]): Promise<Member[]> {

@@ -17,7 +17,7 @@ export const directory = mkdtempSync(join(tmpdir(), 'vedette-compare-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The commands of the page, without the name of the program. */
-export const SHOWN = shellBlocks('docs/failover.md#compare-them-on-your-machine')
+export const SHOWN = shellBlocks('docs/sentinel.md#compare-them-on-your-machine')
   .flatMap((block) => block.trim().split('\n'))
   .map((line) => line.replace(/^vedette compare /, '').split(' '));
 

@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/durability.md. */
+/** Runs the commands and the program of docs/reference/durability.md. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.j
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
-const PAGE = 'docs/durability.md';
+const PAGE = 'docs/reference/durability.md#durable-mode-on-manually-configured-servers';
 const LIMIT_MS = 240_000;
 const run = promisify(execFile);
 const project = new GuideProject();
@@ -24,7 +24,7 @@ async function shell(command: string): Promise<string> {
   return (await run('sh', ['-ec', command], options)).stdout;
 }
 
-describe('docs/durability.md', { timeout: LIMIT_MS }, () => {
+describe('docs/reference/durability.md', { timeout: LIMIT_MS }, () => {
   test('the first command starts a group that counts all its servers', async () => {
     const port = await freeFirstPort(3, 20_000);
     const ask = 'vedette-cli -p $VEDETTE_MASTER_PORT INFO replication';

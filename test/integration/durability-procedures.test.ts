@@ -1,5 +1,5 @@
 /**
- * Follows the procedures of docs/durability.md with real processes, one after the other, while a client with default
+ * Follows the procedures of docs/reference/durability.md with real processes, one after the other, while a client with default
  * settings writes. test/unit/documentation/durable-commands.test.ts has the page's single commands.
  */
 import { execFile } from 'node:child_process';
@@ -15,7 +15,7 @@ import { SteadyWriter } from '../support/steady-writer.js';
 
 const LIMIT_MS = 180_000;
 const QUICK_SYNC = 'repl-diskless-sync-delay 0';
-const blocks = codeBlocks('docs/durability.md');
+const blocks = codeBlocks('docs/reference/durability.md#durable-mode-on-manually-configured-servers');
 const project = new GuideProject();
 const furtherServers = new RealServers();
 
@@ -74,7 +74,7 @@ afterAll(async () => {
   project.remove();
 });
 
-describe('the procedures of docs/durability.md', { timeout: LIMIT_MS }, () => {
+describe('the procedures of docs/reference/durability.md', { timeout: LIMIT_MS }, () => {
   test('switch the mode on', async () => {
     for (const server of [...replicas, master]) await run('switch-on', '6379', portOf(server));
     await run('wait');

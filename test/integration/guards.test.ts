@@ -1,4 +1,4 @@
-/** The procedures of docs/guards.md with real processes, while a client writes. */
+/** The procedures of docs/reference/failover.md#guards with real processes, while a client writes. */
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ import {
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
-const quote = quotesOf('docs/guards.md');
+const quote = quotesOf('docs/reference/failover.md#guards');
 /** Longer than a test, so that a failover does not come from silence. */
 const LONG_MS = 300_000;
 const TEST = { timeout: 2 * LIMIT_MS };

@@ -1,5 +1,5 @@
 /**
- * The procedures of docs/rolling-restart.md under writes of every type. Every process is exchanged in place, and every acknowledged
+ * The procedures of docs/service.md under writes of every type. Every process is exchanged in place, and every acknowledged
  * write and expire time is there at the end.
  */
 import { readFileSync } from 'node:fs';
@@ -16,14 +16,14 @@ import { contentsOf, expectContents, VariedWriter } from '../support/varied-writ
 
 type Program = 'vedette' | (typeof CURRENT_ORACLES)[number];
 
-const BLOCKS = codeBlocks('docs/rolling-restart.md#moving-from-redis-or-valkey-and-back');
+const BLOCKS = codeBlocks('docs/service.md#moving-from-redis-or-valkey-and-back');
 /** Long enough that an exchange on a busy machine causes no failover. */
 const TIMEOUT_MS = 20_000;
 const DIALECTS = { redis8: 'redis', valkey9: 'valkey' };
 const platform = createNodePlatform();
 // The steps ask hundreds of times, and redis-cli starts in a small part of the time. upgrade-guide.test.ts uses vedette-cli.
 const steps = new StepRunner(
-  [...codeBlocks('docs/rolling-restart.md#upgrade-a-running-group'), ...BLOCKS],
+  [...codeBlocks('docs/service.md#upgrade-a-running-group'), ...BLOCKS],
   oracleProgram('redis8', 'cli'),
 );
 

@@ -14,7 +14,7 @@ import { missingLines, outputOf } from '../support/shown-output.js';
 const BLOCKS = [
   'docs/backups.md#go-back-to-a-time',
   'docs/reference/backups.md',
-  'docs/persistence.md',
+  'docs/service.md#persistence',
   'docs/reference/persistence.md',
 ]
   .flatMap(codeBlocks)

@@ -25,8 +25,10 @@ import { RealServers } from '../support/real-servers.js';
 
 const PAGE = 'docs/sentinel.md';
 const quote = quotesOf(PAGE);
-const quoteOfDurability = quotesOf('docs/durability.md');
-const quoteOfMove = quotesOf('docs/rolling-restart.md#with-new-servers');
+const quoteOfDurability = quotesOf(
+  'docs/reference/durability.md#durable-mode-on-manually-configured-servers',
+);
+const quoteOfMove = quotesOf('docs/service.md#with-new-servers');
 const platform = createNodePlatform();
 const project = new GuideProject();
 const TEST = { timeout: 2 * LIMIT_MS };

@@ -22,7 +22,7 @@ import type { ServedMembers } from '../support/served-members.mjs';
 import { missingLines, outputOf } from '../support/shown-output.js';
 import { pauseWriter, SteadyWriter } from '../support/steady-writer.js';
 
-const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/sharding.md'];
+const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/reference/member.md', 'docs/sharding.md'];
 const PATIENTLY = { timeout: 90_000, interval: 100 };
 const LIMIT = { timeout: 600_000 };
 const DAY_MS = 86_400_000;

@@ -77,13 +77,13 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
       filter: (path) => !path.includes('.tmp-'),
     });
     members.start(4, [4]);
-    const { text } = codeBlocks('docs/copies.md').find(({ name }) => name === 'separate')!;
+    const { text } = codeBlocks('docs/backups.md').find(({ name }) => name === 'separate')!;
     const command = text.trim().replace('x.example', members.nameOf(4));
     await expect
       .poll(() => members.run('status', members.nameOf(4)), PATIENTLY)
       .toEqual({ status: 2, output: expect.stringContaining(command) });
     const { status, output } = await members.run(...command.split(' ').slice(1));
-    expect([status, missingLines(outputOf('docs/copies.md', 'separate'), output)]).toEqual([0, []]);
+    expect([status, missingLines(outputOf('docs/backups.md', 'separate'), output)]).toEqual([0, []]);
     await members.untilReady(4);
     expect(await call(members.hostOf(4), members.port, 'GETDEL', 'key')).toBe('original');
     expect(await call(members.hostOf(1), members.port, 'GET', 'key')).toBe('original');

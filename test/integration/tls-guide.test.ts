@@ -1,4 +1,4 @@
-/** The configurations and procedures of docs/tls.md, as written except for ports and directories, under writes. */
+/** The configurations and procedures of docs/service.md#tls, as written except for ports and directories, under writes. */
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { until } from '../support/real-servers.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 import { certificates } from '../support/tls-settings.js';
 
-const PAGE = 'docs/tls.md';
+const PAGE = 'docs/service.md#tls';
 const HOST = '127.0.0.1';
 const DAY_MS = 24 * 3_600_000;
 const START_LIMIT_MS = 30_000;

@@ -1,4 +1,4 @@
-/** The procedures of docs/rolling-restart.md, step by step under writes. Every process restarts, and no acknowledged write is lost. */
+/** The procedures of docs/service.md, step by step under writes. Every process restarts, and no acknowledged write is lost. */
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
@@ -9,7 +9,7 @@ import { codeBlocks } from '../support/documentation.js';
 import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
-const BLOCKS = codeBlocks('docs/rolling-restart.md#upgrade-a-running-group');
+const BLOCKS = codeBlocks('docs/service.md#upgrade-a-running-group');
 /** Long enough that a restart on a busy machine causes no failover. */
 const TIMEOUT_MS = 20_000;
 const platform = createNodePlatform();

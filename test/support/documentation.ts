@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
+import { headingsIn } from '../../scripts/reference/anchors.mjs';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -20,45 +21,23 @@ export interface CodeBlock {
   readonly text: string;
 }
 
-export interface Heading {
-  readonly level: number;
-  /** The anchor that GitHub makes of the heading. A repeated heading gets a number. */
-  readonly anchor: string;
-  /** The anchor of its former title, which `<a id="..."></a>` above the heading keeps for existing links. */
-  readonly formerAnchor: string | undefined;
-  readonly offset: number;
-}
-
-function headingsIn(text: string): Heading[] {
-  const prose = text.replaceAll(/^ *```.*?^ *```$/gms, (block) => ' '.repeat(block.length));
-  const counts = new Map<string, number>();
-  const headings = prose.matchAll(/^(?:<a id="([\w-]+)"><\/a>\n\n)?(#+) +(.*)$/gm);
-  return [...headings].map(({ 1: formerAnchor, 2: marks, 3: title, index }) => {
-    const name = title
-      .replaceAll(/\]\([^)]*\)/g, '')
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
-      .replaceAll(' ', '-');
-    const earlier = counts.get(name) ?? 0;
-    counts.set(name, earlier + 1);
-    const anchor = earlier === 0 ? name : `${name}-${earlier}`;
-    return { level: marks.length, anchor, formerAnchor, offset: index };
-  });
-}
-
-export function headingAt(text: string, wanted: string): Heading | undefined {
-  return headingsIn(text).find(({ anchor, formerAnchor }) => wanted === anchor || wanted === formerAnchor);
-}
-
 /** The text of a page, or of one section with its subsections: `docs/reference/programs.md#vedette-cli`. All functions here take both. */
 export function textOf(page: string): string {
   const [file, wanted] = page.split('#') as [string, string?];
   const text = readFileSync(resolve(ROOT, file), 'utf8');
   if (wanted === undefined) return text;
-  const first = headingAt(text, wanted);
+  const headings = headingsIn(text);
+  const first = headings.find(
+    ({ anchor, formerAnchors }) => wanted === anchor || formerAnchors.includes(wanted),
+  );
   if (first === undefined) throw new Error(`${file} has no section ${wanted}`);
-  const next = headingsIn(text).find(({ level, offset }) => offset > first.offset && level <= first.level);
+  const next = headings.find(({ level, offset }) => offset > first.offset && level <= first.level);
   return text.slice(first.offset, next?.offset);
+}
+
+/** Whether a page only keeps released links working. */
+export function hasMoved(page: string): boolean {
+  return textOf(page).includes('This page has moved:');
 }
 
 /** All blocks of code of a page, in order. */

@@ -38,13 +38,13 @@ export interface ServerOptions extends CommonOptions {
 
 interface FailoverOptions {
   /**
-   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/fast-failover.md).
+   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/reference/failover.md#a-dead-master).
    * Default: false, as in Redis.
    */
   readonly fast?: boolean;
   /**
    * No failover loses an acknowledged write, and no read returns old data: the master replies only when enough replicas have
-   * what the reply tells of (docs/durability.md). Default: false, as in Redis.
+   * what the reply tells of (docs/reference/durability.md). Default: false, as in Redis.
    */
   readonly durable?: boolean;
 }
@@ -65,7 +65,7 @@ export interface SentinelTopologyOptions extends CommonOptions, FailoverOptions 
   /** The number of replicas that are moved to a new master at the same time. Default: 1. */
   readonly parallelSyncs?: number;
   /**
-   * Starts a proxy on a free port, so that clients without Sentinel support stay connected over a failover (docs/proxy.md).
+   * Starts a proxy on a free port, so that clients without Sentinel support stay connected over a failover (docs/reference/proxy.md).
    * Default: false.
    */
   readonly proxy?: boolean;
@@ -80,7 +80,7 @@ export interface ClusterOptions extends CommonOptions, FailoverOptions {
   readonly replicas?: number;
   /** A node is suspected after this time without a reply. Default: 1000. */
   readonly nodeTimeoutMs?: number;
-  /** Starts a proxy on a free port, so that clients take the cluster for one server (docs/proxy.md). Default: false. */
+  /** Starts a proxy on a free port, so that clients take the cluster for one server (docs/reference/proxy.md). Default: false. */
   readonly proxy?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** `vedette proxy` as docs/proxy.md shows it, in front of Redis servers, with unchanged client programs. */
+/** `vedette proxy` as docs/sentinel.md#run-the-proxy shows it, in front of Redis servers, with unchanged client programs. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +17,7 @@ import { freePort, freePorts } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';
 
-const PAGE = 'docs/proxy.md';
+const PAGE = 'docs/sentinel.md#run-the-proxy';
 const PATIENTLY = { timeout: 60_000 };
 const project = new GuideProject();
 afterAll(() => project.remove());

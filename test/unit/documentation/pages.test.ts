@@ -2,8 +2,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path/posix';
 import { describe, expect, test } from 'vitest';
+import { anchorsIn } from '../../../scripts/reference/anchors.mjs';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { codeBlocks, headingAt, ROOT, textOf } from '../../support/documentation.js';
+import { codeBlocks, hasMoved, ROOT, textOf } from '../../support/documentation.js';
 
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(ROOT, folder))
@@ -47,7 +48,7 @@ function brokenLinks(page: string, text: string): string[] {
     const [file = '', anchor] = link.split('#');
     const target = file === '' ? page : join(dirname(page), file);
     if (!existsSync(join(ROOT, target))) return true;
-    return anchor !== undefined && headingAt(file === '' ? text : textOf(target), anchor) === undefined;
+    return anchor !== undefined && !anchorsIn(file === '' ? text : textOf(target)).includes(anchor);
   });
 }
 
@@ -114,6 +115,11 @@ describe('links', () => {
     expect(brokenLinks(page, textOf(page))).toEqual([]);
   });
 
+  test.each(ALL_PAGES)('of %s lead to no page that has moved', (page) => {
+    const targets = linksIn(textOf(page)).map((link) => join(dirname(page), link.split('#')[0]));
+    expect(targets.filter((target) => GUIDES.includes(target) && hasMoved(target))).toEqual([]);
+  });
+
   test('that lead nowhere are found', () => {
     const text =
       '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](limits.md)';
@@ -121,7 +127,15 @@ describe('links', () => {
   });
 
   test.each([
-    ['README.md', [...GUIDES, 'docs/reference/README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md']],
+    [
+      'README.md',
+      [
+        ...GUIDES.filter((page) => !hasMoved(page)),
+        'docs/reference/README.md',
+        'ARCHITECTURE.md',
+        'CONTRIBUTING.md',
+      ],
+    ],
     ['docs/reference/README.md', REFERENCE],
     ['ARCHITECTURE.md', INTERNALS],
   ])('of %s lead to each of its pages', (door, pages) => {
@@ -141,12 +155,15 @@ test('comments, messages, samples and the chart name only pages and headings tha
   const text = [SOURCES, ...[...samples, 'compose.yaml'].map(textOf)].join('\n');
   const links = [...new Set(text.match(/\bdocs\/[a-z/-]+\.md(#[\w-]+)?/g))].map((link) => `[page](${link})`);
   expect(brokenLinks('README.md', links.join('\n'))).toEqual([]);
+  const shipped = samples.map(textOf).join();
+  expect(GUIDES.filter((page) => hasMoved(page) && shipped.includes(page))).toEqual([]);
 });
 
-test('only the steps of an upgrade name earlier releases', () => {
+test('only the steps of an upgrade and the origins of figures name earlier releases', () => {
   const namesEarlier = (page: string): boolean =>
     (textOf(page).match(/(?<![\d.])0\.\d+\.\d+(?!\.?\d)/g) ?? []).some((named) => named !== version);
-  expect(['README.md', ...GUIDES, ...REFERENCE].filter(namesEarlier)).toEqual(['docs/upgrade.md']);
+  const pages = ['README.md', ...GUIDES, ...REFERENCE].filter((page) => page !== 'docs/performance.md');
+  expect(pages.filter(namesEarlier)).toEqual(['docs/upgrade.md']);
 });
 
 test('only the README explains when `npx` comes before a command', () => {
