@@ -6,6 +6,7 @@
  * forge the evidence, so early-suspicion.ts needs a second witness. Pure.
  */
 
+/** A master counts as dead when its port has refused so many connections in a row. */
 const REFUSALS_NEEDED = 2;
 /** The waits before the first attempts after a break. A dying process may still accept a connection, so there are some to spare. */
 const QUICK_RETRIES_MS: readonly number[] = [0, 1, 2, 4, 8, 16];

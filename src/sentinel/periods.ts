@@ -72,6 +72,7 @@ export function eagerAskMs(masterCount: number): number {
   return Math.max(EAGER_ASK_MS, masterCount * EAGER_ASK_PER_MASTER_MS);
 }
 
+/** With many masters the hellos for each are this much further apart for each master, which saves CPU time. */
 const HELLO_GAP_PER_MASTER_MS = 40;
 /** Less than the four periods for which a sentinel waits for hellos before it corrects a server. */
 const LONGEST_HELLO_GAP_PERIODS = 3;

@@ -1,4 +1,4 @@
-/** Each program that meets a compressed snapshot of Valkey 9.2 names it, says what to do at the source, and leaves it as it is. */
+/** Each program that meets a file of Valkey 9.2 that it cannot read names it, says what to do at the source, and leaves it as it is. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { GuideProject } from '../support/documentation.js';
 import { compressedSnapshot } from '../support/newer-files.js';
 import { freePort } from '../support/ports.js';
+import { encodeRequest } from '../support/resp.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
 const SNAPSHOT = compressedSnapshot();
@@ -23,6 +24,20 @@ beforeEach(() => {
 });
 afterEach(() => project.remove());
 
+async function expectRefusal(command: string, file: string, contents: string, advice: RegExp): Promise<void> {
+  const path = project.write(file, contents);
+  const { status, stdout, stderr } = spawnSync(`exec ${command.replace('PORT', String(await freePort()))}`, {
+    shell: true,
+    cwd: project.directory,
+    env: project.environment(),
+    input: 'y\n',
+    encoding: 'utf8',
+    timeout: 30_000,
+  });
+  expect(stdout + stderr).toMatch(advice);
+  expect([status, readFileSync(path, 'latin1')]).toEqual([1, contents]);
+}
+
 test.each([
   ['dump.rdb', 'vedette-server --port PORT --bind 127.0.0.1'],
   [BASE, 'vedette-server --port PORT --bind 127.0.0.1 --appendonly yes'],
@@ -31,17 +46,13 @@ test.each([
   ['old.aof', 'vedette-check-aof --fix old.aof'],
   ['dump.rdb', 'vedette restore --from dump.rdb --to-file plain.rdb'],
 ])('%s is refused by %s', async (file, command) => {
-  const path = project.write(file, SNAPSHOT);
-  const { status, stdout, stderr } = spawnSync(command.replace('PORT', String(await freePort())), {
-    shell: true,
-    cwd: project.directory,
-    env: project.environment(),
-    input: 'y\n',
-    encoding: 'utf8',
-    timeout: 30_000,
-  });
-  expect(stdout + stderr).toMatch(ADVICE);
-  expect([status, readFileSync(path, 'latin1')]).toEqual([1, SNAPSHOT]);
+  await expectRefusal(command, file, SNAPSHOT, ADVICE);
+});
+
+test('an AOF with a command of a newer server is refused', async () => {
+  const log = encodeRequest(['PHSET', 'k', '/', 'FIELDS', 1, 'f', 'v']).latin1Slice();
+  const advice = /'PHSET'.*newer Redis or Valkey. At the source.*BGREWRITEAOF/;
+  await expectRefusal('vedette-server --port PORT --bind 127.0.0.1 --appendonly yes', BASE, log, advice);
 });
 
 test('a replica refuses such a snapshot from its master, and keeps its data', async () => {

@@ -13,6 +13,7 @@ export const QUESTIONS_UNDER_WAY = 2;
 const SERVING_MS = 100;
 /** A part grows by one slice for this much traffic of the clients since the last part. */
 const TRAFFIC_PER_SLICE_BYTES = 128 * 1024;
+/** This limits how far the source gets ahead of the target under load: about 8 MB. */
 const MOST_SLICES = 16;
 
 export class Pace {

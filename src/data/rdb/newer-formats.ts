@@ -12,6 +12,10 @@ const CODECS: Readonly<Record<number, string>> = { 1: 'LZ4', 2: 'Zstandard' };
 const ADVICE = '. At the source, ';
 const REMOVE_VALUE = 'delete or convert it';
 
+/** The writes of path hashes, arrays, vector sets and sets with members that expire, and those that Redis has added after 8.8. */
+const NEWER_WRITES =
+  /^(ph(m?set|del|delprefix)|ar(m?set|del|delrange|insert|ring|seek)|v(add|rem|setattr)|saddex|sp?expire(at)?|spersist|bless|himport|lmovem|zmove)$/i;
+
 interface NewerCode {
   readonly dialect: Dialect;
   /** In earlier versions the bytes may have other meanings. */
@@ -80,6 +84,12 @@ export function describeNewerCode(byte: number, version: number): string {
     `Unknown RDB encoding type ${byte}: this server reads only a part of format version ${version}` +
     `${ADVICE}delete or convert the data that need this version`
   );
+}
+
+/** @returns the sentence that follows the error about an unknown command in an AOF; empty if no newer server is known to have it */
+export function adviceOnNewerCommand(name: string): string {
+  if (!NEWER_WRITES.test(name)) return '';
+  return `. It is a command of a newer Redis or Valkey${ADVICE}delete or convert the keys of types that this server lacks, and run BGREWRITEAOF`;
 }
 
 /** @param type with its article */

@@ -3,6 +3,7 @@
  * Redis's words. The caller ends the loading state. An incomplete end is truncated if `aof-load-truncated` allows that;
  * apart from this, files are not changed.
  */
+import { adviceOnNewerCommand } from '../../../data/rdb/newer-formats.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
@@ -203,7 +204,7 @@ function failureText(
     case 'corrupt':
       return `${outcome.reason} of the append only file ${name}`;
     case 'unknown command':
-      return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}`;
+      return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}${adviceOnNewerCommand(outcome.name)}`;
     case 'failed command':
       return (
         `Can't execute the command '${outcome.error.commandName}' reading the append only file ${name}, ` +

@@ -7,6 +7,7 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 
+/** A request counts as long above twice this size. */
 const END_BYTES = 256;
 const SCRIPT_DIGITS = 10;
 const MULTIPLIER = 0x9e3779b1 | 0;

@@ -17,6 +17,7 @@ import type { Server } from '../server.js';
 import { commandDigest, DigestKind, familyDigest, textDigest, withScript } from './command-digest.js';
 import type { Command } from './command.js';
 
+/** A command that has run this long is reported as slow, so it gets `STALLED` if its master is lost, even for another reason. */
 const SLOW_MS = 250;
 /** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
 const GREEDY_BYTES = 16 * 1024 * 1024;

@@ -4,6 +4,7 @@ import type { Server } from '../server.js';
 
 /** Closing a client with less would gain little. */
 const MIN_UNREAD_BYTES = 1024 * 1024;
+/** A client that reads less than this while it is observed counts as stalled. */
 const MIN_PROGRESS_BYTES = 64 * 1024;
 /** A longer time between two observations is a stall of this server, in which it could not write. */
 const MAX_STEP_MS = 250;
