@@ -8,6 +8,7 @@
  *    wish, and may have no majority meanwhile without it.
  * 5. An applicant takes the vote of a listed member that its wish lacks, for as long as that member is away. So a group survives a
  *    second failure during a replacement.
+ * 6. A list from a layout awaits no restarts. So its applicants are leaving, and are dismissed when all listed members respond.
  *
  * An applicant has no say in the list. Rule 5 needs a wish that is no shorter than the list and names only voters. Under rule 3 the
  * listed members must also respond, unless the dropped one is away; the record keeps its id, so that it does not apply again.
@@ -84,12 +85,13 @@ export function declaredVoters(
     return (voter.name === undefined || isDismissed(voter)) && hasAll(list, responding);
   };
   const members = withoutReplaced(voters, present, list, declarants).filter((voter) => !isSpare(voter));
+  const dismissed = list.version > 0 && hasAll(list, responding) ? applicants : relieved;
   // A group that has lost voters, as by ACCEPT-LOSS, still owes each write the copies of its list.
   const owed = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
   return {
     acknowledgements: Math.max(acknowledgementsOf(members.length), owed),
     members,
-    list: relieved.length === 0 ? list : dismissing(list, relieved),
+    list: dismissed.length === 0 ? list : dismissing(list, dismissed),
   };
 }
 

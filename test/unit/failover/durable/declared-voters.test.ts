@@ -93,6 +93,14 @@ test('a new member holds the vote of a lost one, which gets it back only while i
   expect(votersOf(settled(during, 'a:abd b:abd c:abc d:abd'))).toBe('abd');
 });
 
+test('a server that returns after its layout has dropped it votes only until the listed ones do', () => {
+  const forced = { ...groupOf('abc'), members: groupOf('a').members };
+  const during = settled(forced, 'a:abd@2 c:abc@1');
+  expect(votersOf(during)).toBe('ac');
+  const after = settled(during, 'a:abd@2 b:abd@2 c:abc@1 d:abd@2');
+  expect([votersOf(after), votersOf(settled(after, 'a:abd@2 b:abd@2 c:abc@1'))]).toEqual(['abd', 'abd']);
+});
+
 test('a growth that is given up leaves the group as it was', () => {
   const grown = settled(groupOf('abc'), 'a:abc b:abc c:abc d:abcde e:abcde');
   expect([votersOf(grown), grown.acknowledgements]).toEqual(['abcde', 2]);
