@@ -58,10 +58,10 @@ test('settings, passwords, the backlog and announced addresses', async () => {
   await finds(args, 'small-backlog', 0, /repl-backlog-size 1mb/);
   await finds(args, 'passwords-differ', 0, /masterauth PASSWORD/);
   expect(JSON.stringify(await statusOf(args))).not.toContain('secret');
-  const { exit, findings } = await statusOf(args.slice(0, 2));
-  expect([exit, findings.find(({ code }) => code === 'no-access')]).toMatchObject([
+  const { exit, causes } = await statusOf(args.slice(0, 2));
+  expect([exit, causes.find(({ codes }) => codes.includes('no-access'))]).toMatchObject([
     1,
-    { reason: expect.stringContaining('--password') as string, commands: [] },
+    { advice: [expect.stringContaining('--password')], commands: [] },
   ]);
   await replicas[1].call('CONFIG', 'SET', 'requirepass', 'odd');
   await expect.poll(async () => JSON.stringify(await statusOf(args)), WAIT).toMatch(/SET requirepass/);
@@ -82,7 +82,8 @@ test('voters that are missing, and frozen members', async () => {
   sentinels[2].pause();
   await finds(args, 'no-quorum', 1, /vedette-sentinel/);
   master.pause();
-  await finds(args, 'master-down', 2, /vedette-server/);
+  // A master that hangs still has its port, so it cannot be started.
+  await finds(args, 'master-down', 2, /^$/);
   await sentinels[0].kill();
   await finds(args, 'no-answer', 2, /PING/);
 });

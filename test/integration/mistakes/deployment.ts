@@ -1,6 +1,6 @@
 /** Real sentinel groups and clusters whose configuration files a test writes, mistakes included. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import type { Member } from '../../../src/apps/topologies/member.js';
 import type { Engine } from '../../../src/apps/topologies/programs.js';
 import { addressOf, WAIT } from '../../support/monitoring.js';
@@ -84,10 +84,10 @@ export class Deployment extends RealServers {
         await node.call('CLUSTER', 'MEET', ...wordsOf(other).split(' '));
     for (const [index, replica] of servers.slice(masterCount).entries()) {
       const id = String(await servers[index].call('CLUSTER', 'MYID'));
-      await expect.poll(() => replica.call('CLUSTER', 'REPLICATE', id), WAIT).toBe('OK');
+      await vi.waitFor(async () => expect(await replica.call('CLUSTER', 'REPLICATE', id)).toBe('OK'), WAIT);
     }
     for (const node of servers)
-      await expect.poll(() => node.call('CLUSTER', 'INFO'), WAIT).toContain('cluster_state:ok');
+      await vi.waitFor(async () => expect(await node.call('CLUSTER', 'INFO')).toContain('cluster_state:ok'), WAIT);
     this.flags.push('--cluster', addressOf(servers[0].address));
   }
 
@@ -111,7 +111,7 @@ export class Deployment extends RealServers {
   }
 
   async untilInfo(member: Member, pattern: RegExp): Promise<void> {
-    await expect.poll(() => member.call('INFO'), WAIT).toMatch(pattern);
+    await vi.waitFor(async () => expect(await member.call('INFO')).toMatch(pattern), WAIT);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Makes a mistake of the catalogue with real processes, and compares each claim of `vedette status` with what these processes do. */
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { leadOf } from '../../../src/operations/monitoring/headline.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { addressOf, vedette } from '../../support/monitoring.js';
@@ -15,18 +15,22 @@ const OF_TEST_SETUP = /^(All voters are on|A master has neither persistence|The 
 
 export function testMistakes(product: 'redis8' | 'vedette', names: readonly string[]): void {
   // The tests mostly wait for the timers of sentinels.
- test.concurrent.for(names)(`${product}: the status names the cause if %s`, { timeout: 120_000 }, async (name, { onTestFinished }) => {
-    const deployment = new Deployment(product === 'vedette' ? product : oracleEngine(product));
-    onTestFinished(() => deployment.close());
-    const mistake = MISTAKES[name];
-    await mistake.make(deployment);
-    const flaws = async (): Promise<string[]> => {
-      const status = JSON.parse((await vedette('status', '--json', ...deployment.flags)).output) as Status;
-      const found = [...flawsOf(status, mistake, deployment), ...(await falseClaims(status, deployment))];
-      return found.length === 0 ? [] : [...found, printed(status)];
-    };
-    await expect.poll(flaws, SETTLING).toEqual([]);
-  });
+  test.concurrent.for(names)(
+    `${product}: the status names the cause if %s`,
+    { timeout: 120_000 },
+    async (name, { expect, onTestFinished }) => {
+      const deployment = new Deployment(product === 'vedette' ? product : oracleEngine(product));
+      onTestFinished(() => deployment.close());
+      const mistake = MISTAKES[name];
+      await mistake.make(deployment);
+      const flaws = async (): Promise<string[]> => {
+        const status = JSON.parse((await vedette('status', '--json', ...deployment.flags)).output) as Status;
+        const found = [...flawsOf(status, mistake, deployment), ...(await falseClaims(status, deployment))];
+        return found.length === 0 ? [] : [...found, printed(status)];
+      };
+      await expect.poll(flaws, SETTLING).toEqual([]);
+    },
+  );
 }
 
 function* flawsOf(

@@ -146,7 +146,8 @@ export function groupSite({ seed, shape, faults }: GroupCase): Site {
           world.terminate(host);
           // A member that the group still needs waits, until a second signal stops it.
           if (!world.holdsWithin(() => !world.isRunning(host), 5000)) world.kill(host);
-          if (kind === 'restart') world.start(host, { ...world.machine(host).options, ...advisedList(shown) });
+          if (kind === 'restart')
+            world.start(host, { ...world.machine(host).options, ...advisedList(shown) });
           return true;
         })
         .includes(true),

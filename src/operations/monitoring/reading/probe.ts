@@ -41,6 +41,8 @@ const FULL = /^ERR max number of clients/;
 /** Over a shorter time one command would look like a high rate. */
 const SHORTEST_RATE_MS = 150;
 const LOOK_UP_MS = 500;
+/** A server refuses a connection as soon as it accepts it, so one round trip is enough. */
+const MAX_REFUSAL_MS = 300;
 const SILENT_NAME_SERVER = 'the name server does not answer this machine';
 
 export class Probe {
@@ -148,10 +150,24 @@ export class Probe {
       if ((wasConnected || wasClosed) && problem.kind === 'refused' && !this.isClosed)
         return this.attempt(false, true);
       const isUnresolved = problem.isReached === false && !wasConnected && !(await this.endsLookUp());
-      const cause = isUnresolved ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER } : problem;
+      const cause = isUnresolved
+        ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER }
+        : await this.withRefusal(problem);
       const lastAnswer = this.reading?.lastAnswer ?? null;
       this.reading = { address, kind, answer: null, problem: cause, lastAnswer };
     }
+  }
+
+  /** A server that closes a connection with unread commands resets it, which can discard its reason. So this only listens. */
+  private async withRefusal(problem: Problem): Promise<Problem> {
+    if (problem.isDropped !== true || problem.speaksTls === true || this.isClosed) return problem;
+    const { address, timeoutMs } = this.options;
+    const connection = new ClientConnection(this.platform, { address: partsOf(address) });
+    const timer = this.platform.timers.after(Math.min(timeoutMs, MAX_REFUSAL_MS), () => connection.close());
+    const error = await new Promise<Error | null>((resolve) => connection.once('close', resolve));
+    timer.cancel();
+    const heard = error === null ? problem : problemOf(error, problem.sinceMs, timeoutMs, false);
+    return heard.kind === 'denied' || heard.kind === 'full' ? heard : problem;
   }
 
   /** A numeric address, and a name that has resolved before, need no name server. */

@@ -24,11 +24,17 @@ test('a refused login is no outage, and each fact has its source', async () => {
   bench.world.advance(6000);
   const { health, groups, causes } = await bench.status();
   expect(health).toBe('at-risk');
-  expect(groups[0].verdict).toMatchObject({ outage: null, acceptsWrites: { value: true, source: 'a trial write' } });
+  expect(groups[0].verdict).toMatchObject({
+    outage: null,
+    acceptsWrites: { value: true, source: 'a trial write' },
+  });
   expect(causes[0].members).toEqual(bench.voters.map((name) => bench.addressOf(name)));
   expect(new Set(causes[0].evidence.map(({ value }) => value))).toEqual(new Set([false]));
   bench.observerLogin = {};
-  expect((await bench.status()).groups[0].verdict).toMatchObject({ outage: null, acceptsWrites: { value: null } });
+  expect((await bench.status()).groups[0].verdict).toMatchObject({
+    outage: null,
+    acceptsWrites: { value: null },
+  });
 });
 
 test('protected mode is named, and not the passwords of the sentinels', async () => {
@@ -47,12 +53,22 @@ test('a dead master without persistence is not started before its replicas are s
   bench.world.advance(3000);
   const status = await bench.status();
   const starts = status.causes.flatMap(({ actions }) => actions);
-  expect(starts).toContainEqual({ kind: 'start', effect: 'discards', targets: [bench.addressOf('server-1')] });
+  expect(starts).toContainEqual({
+    kind: 'start',
+    effect: 'discards',
+    targets: [bench.addressOf('server-1')],
+  });
   expect(flat(status)).toContain('its replicas would replace their data');
 });
 
 test('no advice lowers maxmemory or turns persistence off', async () => {
-  const bench = started({}, (name) => (name === 'server-1' ? ['maxmemory 1gb', 'appendonly yes'] : name.startsWith('server') ? ['maxmemory 128mb'] : []));
+  const bench = started({}, (name) =>
+    name === 'server-1'
+      ? ['maxmemory 1gb', 'appendonly yes']
+      : name.startsWith('server')
+        ? ['maxmemory 128mb']
+        : [],
+  );
   const commands = (await bench.status()).causes.flatMap((cause) => cause.commands);
   expect(new Set(commands.map((command) => command.split('SET ')[1]))).toEqual(
     new Set(['maxmemory 1073741824', 'appendonly yes']),
@@ -73,7 +89,13 @@ test('members with different ports all keep theirs', async () => {
   const world = new ServedWorld();
   for (const self of members) world.start(self[0], { members, self });
   untilReady(world, ['a', 'b', 'c']);
-  const { output } = await runVedetteIn(world.virtualWorld, ['status', 'a', '--json', '--password', PASSWORD]);
+  const { output } = await runVedetteIn(world.virtualWorld, [
+    'status',
+    'a',
+    '--json',
+    '--password',
+    PASSWORD,
+  ]);
   expect((JSON.parse(output) as Status).served?.map(({ name }) => name)).toEqual(members);
 });
 
@@ -84,9 +106,16 @@ test('a lost shard is one cause, without node ids and without --cluster fix', as
   for (const host of lost) world.loseDisk(host);
   for (const host of lost) world.start(host);
   world.advance(15_000);
-  const status = await statusAt(world, members.find((host) => !lost.includes(host))!);
+  const status = await statusAt(
+    world,
+    members.find((host) => !lost.includes(host))!,
+  );
   expect(status.causes, printed(status)).toMatchObject([
-    { severity: 'down', members: ['shard-2'], actions: [{ args: ['group', 'accept-loss', expect.any(String)], effect: 'discards' }] },
+    {
+      severity: 'down',
+      members: ['shard-2'],
+      actions: [{ args: ['group', 'accept-loss', expect.any(String)], effect: 'discards' }],
+    },
   ]);
   expect([...flawsOfWording(status)]).toEqual([]);
   expect(status.served).toHaveLength(members.length);

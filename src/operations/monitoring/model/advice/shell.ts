@@ -124,12 +124,11 @@ export class Shell {
 
   addReplica({ address, id }: Peer): Step {
     const { host, port } = partsOf(address);
-    const options = ['--cluster-slave', '--cluster-master-id', id];
     return advice(
       'Add a replica on another host.',
       this.readings.mode === 'sentinel'
         ? this.template('server', '--replicaof', host, port)
-        : this.manager('repairs', 'add-node', 'NEW_HOST:PORT', address, ...options).line,
+        : this.manager('repairs', 'add-node', 'NEW_HOST:PORT', address, '--cluster-slave', '--cluster-master-id', id).line,
     );
   }
 

@@ -2,7 +2,7 @@
 import { leadsToOwnMachine } from '../../../../base/platform/numeric-address.js';
 import { counted, enumerated } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
-import { advice } from '../advice/step.js';
+import { advice, line } from '../advice/step.js';
 import { answers, fact, isMaster } from '../facts/fact.js';
 import {
   addressesOf,
@@ -175,7 +175,7 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
         advice(
           mayNeedTls
             ? 'If it is a TLS port, the sentinels need "tls-replication yes", and this command needs --tls.'
-            : `Check the address and the port in "sentinel monitor ${name}", and that the server runs and binds that address.`,
+            : `Check the address and the port in "sentinel monitor ${line([name])}", and that the server runs and binds that address.`,
         ),
       ],
       explains: effects,

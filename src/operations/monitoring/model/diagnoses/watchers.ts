@@ -29,10 +29,7 @@ export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGrou
     : [
         ...own,
         ...failoverEffects(group),
-        ...effectsAt(
-          [group.master],
-          'disagreement',
-          ...(group.voters.length === 1 ? (['one-host'] as const) : []),
-        ),
+        ...effectsAt([group.master], 'disagreement'),
+        ...effectsAt(group.voters.length === 1 ? [group.master] : [], 'one-host'),
       ];
 }
