@@ -1,6 +1,5 @@
 /** Replicas that belong to no member follow the group's master. The time is virtual. */
 import { expect, test } from 'vitest';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import {
@@ -10,7 +9,7 @@ import {
   sentinelCall,
   untilFollowing,
 } from '../../support/served-discovery.js';
-import { readingsAt } from '../../simulation/verdict/served-experiment.js';
+import { statusAt } from '../../simulation/verdict/served-experiment.js';
 
 function withReplicas(replicas: Record<string, string[]>, world = formed()): ServedWorld {
   for (const [host, directives] of Object.entries(replicas)) addExternalReplica(world, host, ...directives);
@@ -157,7 +156,7 @@ test('the status names those that refuse the members, before and after a failove
   const world = withReplicas({ x: ['requirepass word'], y: ['protected-mode yes'], z: [] });
   const named = async () => {
     world.advance(5000);
-    const { causes } = assess(await readingsAt(world, 'b'), ['vedette-cli']);
+    const { causes } = await statusAt(world, 'b');
     return causes.find(({ title }) => title.includes('cannot repoint'))?.members;
   };
   expect(await named()).toEqual(['x:6379', 'y:6379']);
