@@ -81,7 +81,12 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
     );
   const lastMaster = group.view?.shards[0].leader?.name ?? group.view?.announcedMaster;
   const lastAddress = lastMaster && formatAddress(addressOf(lastMaster, 'server'));
-  const external = serverAnswers.flatMap(({ info }) => [...listedReplicas(info).keys()]);
+  // An external replica that refuses logins stays with a dead master, so only the members remember it.
+  const refusing = answering
+    .flatMap(({ answer }) => answer!.masters.at(0)?.replicas ?? [])
+    .map((fields) => addressIn(fields))
+    .filter((address) => readings.byAddress.get(address)?.problem?.kind === 'denied');
+  const external = [...serverAnswers.flatMap(({ info }) => [...listedReplicas(info).keys()]), ...refusing];
   const addresses = [...addressesOf('server', copies), ...external, ...(lastAddress ? [lastAddress] : [])];
   const servers = probed(group.isFormed ? addresses : [], readings).map((server) => ({
     ...server,
