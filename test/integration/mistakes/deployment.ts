@@ -87,7 +87,10 @@ export class Deployment extends RealServers {
       await vi.waitFor(async () => expect(await replica.call('CLUSTER', 'REPLICATE', id)).toBe('OK'), WAIT);
     }
     for (const node of servers)
-      await vi.waitFor(async () => expect(await node.call('CLUSTER', 'INFO')).toContain('cluster_state:ok'), WAIT);
+      await vi.waitFor(
+        async () => expect(await node.call('CLUSTER', 'INFO')).toContain('cluster_state:ok'),
+        WAIT,
+      );
     this.flags.push('--cluster', addressOf(servers[0].address));
   }
 

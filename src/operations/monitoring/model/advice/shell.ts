@@ -128,7 +128,15 @@ export class Shell {
       'Add a replica on another host.',
       this.readings.mode === 'sentinel'
         ? this.template('server', '--replicaof', host, port)
-        : this.manager('repairs', 'add-node', 'NEW_HOST:PORT', address, '--cluster-slave', '--cluster-master-id', id).line,
+        : this.manager(
+            'repairs',
+            'add-node',
+            'NEW_HOST:PORT',
+            address,
+            '--cluster-slave',
+            '--cluster-master-id',
+            id,
+          ).line,
     );
   }
 
