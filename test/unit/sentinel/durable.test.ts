@@ -307,7 +307,9 @@ describe('what sentinels tell about a durable group', () => {
     group.kill('server-2');
     group.advance(25_000);
     const lines = group.linesOf('sentinel-1').filter((line) => line.includes('A failover now'));
-    expect(lines.at(-1)).toContain('not possible without the loss of acknowledged writes (lacks votes: 2 members must answer, and only 1 does');
+    expect(lines.at(-1)).toContain(
+      'not possible without the loss of acknowledged writes (lacks votes: 2 members must answer, and only 1 does',
+    );
   });
 
   it('nothing is added for a plain group', () => {
