@@ -7,7 +7,7 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Logger } from '../../base/log/logger.js';
 import { progressIn } from '../../operations/monitoring/model/progress.js';
 import type { Timer } from '../../base/platform/platform.js';
-import { systemErrorText } from '../../base/platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { localHostOf } from '../addresses/listening.js';
 import type { Folder } from '../directory/folder.js';
 import type { ServerFiles } from '../directory/server-files.js';
@@ -339,7 +339,7 @@ export class ServerProcess {
     // A client that repeats a fatal command must not end the member.
     const isClientsFault = this.context.serverWatch.onExit();
     // Nor must damaged files, which are tried again until they are repaired or can be spared.
-    const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart();
+    const isUnexplained = hasCrashed && !isClientsFault && this.hasUsableFiles();
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - CRASH_WINDOW_MS),
       ...(isUnexplained ? [nowMs] : []),
@@ -354,6 +354,16 @@ export class ServerProcess {
     }
     for (const callback of stopCallbacks) callback();
     this.context.onChange();
+  }
+
+  private hasUsableFiles(): boolean {
+    try {
+      return this.context.mayStart();
+    } catch (error) {
+      // The next reconciliation reads them again, and reports that.
+      if (isSystemError(error)) return false;
+      throw error;
+    }
   }
 
   private forget(): void {

@@ -4,7 +4,12 @@ import { damageFiles } from '../../simulator/serve/damage.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { findLostWrite } from '../../simulator/serve/served-rules.js';
-import { DIRECTORY, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
+import {
+  DIRECTORY,
+  processName,
+  ServedWorld,
+  type ServedOptions,
+} from '../../simulator/serve/served-world.js';
 import { compressedSnapshot } from '../../support/newer-files.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
@@ -431,4 +436,16 @@ test('a member says that its fsync hangs, although no reply waits for it', () =>
   release();
   world.advance(3000);
   expect(world.notesOf('c')).toEqual([]);
+});
+
+test('a member outlives a crash of its server while it cannot open files', () => {
+  const world = withKey();
+  const fix = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EMFILE' });
+  world.virtualWorld.host('c').disk.unlink(MANIFEST);
+  world.killPart('c', 'server');
+  world.advance(2000);
+  expect(world.isRunning('c')).toBe(true);
+  fix();
+  untilReady(world, THREE.members);
+  expect(call(world, 'c', 'INCR', 'n')).toBe(11);
 });
