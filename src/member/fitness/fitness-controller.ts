@@ -165,7 +165,8 @@ export class FitnessController {
 
   private memoryNotes(local: LocalView): Note[] {
     if (this.shortage !== null) return [memoryNote(local.own.name, this.shortage)];
-    return this.floorBytes > 0 && exceedsOwnLimit(local) ? [floorNote(local.own.name)] : [];
+    const hasFloor = this.floorBytes > 0 && this.floorBytes !== NO_EVICTION;
+    return hasFloor && exceedsOwnLimit(local) ? [floorNote(local.own.name)] : [];
   }
 
   private numberInView(name: string): number {

@@ -126,7 +126,7 @@ export class DocumentedRecovery {
       /(node-\d+\S* has corrupt files: \S+) (?:(?!has corrupt).)*? that file, or remove it/,
     );
     const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
-      (host) => !roster.members.includes(host) && !group.runsServerOn(host),
+      (host) => !roster.members.includes(host),
     );
     const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
     if (survivor !== undefined) await this.acceptLoss(survivor);

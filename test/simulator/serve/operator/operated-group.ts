@@ -49,10 +49,6 @@ export class OperatedGroup extends ShardedGroup {
     return !this.isDisturbed && !this.isBeyondGuarantees && !isSidecarPaused && super.mustServe(key);
   }
 
-  runsServerOn(machine: string): boolean {
-    return this.serversOn(machine).some(({ isRunning }) => isRunning);
-  }
-
   /**
    * The machines of a shard, or of the last one if there are fewer. Those with the most data come first.
    * @param members the machines of a group without shards

@@ -75,7 +75,9 @@ function isDispensable(
           stays(name) &&
           (shard.isInSync(name) || view.reportOf(name)?.list.witnesses.includes(name) === true),
       );
-      return shard.isWritable && stays(shard.master!.name) && working.length >= majorityOf(voters.length);
+      // With votes, a majority that is in sync elects a master that has every write.
+      const keepsMaster = shard.voters !== null || (shard.master !== null && stays(shard.master.name));
+      return shard.isWritable && keepsMaster && working.length >= majorityOf(voters.length);
     })
   );
 }
