@@ -4,12 +4,7 @@ import { damageFiles } from '../../simulator/serve/damage.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { findLostWrite } from '../../simulator/serve/served-rules.js';
-import {
-  DIRECTORY,
-  processName,
-  ServedWorld,
-  type ServedOptions,
-} from '../../simulator/serve/served-world.js';
+import { DIRECTORY, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { compressedSnapshot } from '../../support/newer-files.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
