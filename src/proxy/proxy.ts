@@ -26,6 +26,7 @@ import { ReplicaRoute } from './servers/replica-route.js';
 import type { Route } from './servers/route.js';
 import { withDefaults, type ProxySettings } from './settings.js';
 import { WaitHistogram } from './waits.js';
+import { BufferPool } from './framing/buffer-pool.js';
 
 /** How often the servers are asked for their role and offset. */
 const POLL_INTERVAL_MS = 100;
@@ -66,6 +67,7 @@ export class Proxy {
   ) {
     const knobs = knobsOf(platform);
     const complete = withDefaults(settings, knobs);
+    const plentyBytes = complete.maxTotalBytes / 8;
     this.context = {
       platform,
       settings: complete,
@@ -78,7 +80,11 @@ export class Proxy {
       log,
       counters: this.counters,
       waits: this.waits,
-      memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
+      memory: {
+        usedBytes: 0,
+        plentyBytes,
+        pool: new BufferPool(platform.timers, knobs.sharedBufferBytes, plentyBytes),
+      },
       oversized: new OversizedCommands(
         platform,
         settings.maxClientBytes ??
@@ -289,6 +295,7 @@ export class Proxy {
 
   private tick(): void {
     this.context.links.tick();
+    this.context.memory.pool?.tick();
     if (this.servers instanceof MasterRoute) this.servers.updateSearch();
     for (const client of this.clients) client.tick();
     this.failureLog.flush();

@@ -4,9 +4,13 @@
  * The bytes are in blocks that are only appended to, so sockets can get pieces of them without a copy. Each replica has a
  * cursor. A block is dropped when no cursor has to read it and the remaining backlog is still as long as configured.
  * Therefore a slow replica can make the backlog longer than configured, up to the replica's output buffer limit.
+ *
+ * The blocks in the middle of a large command are views of the command's own buffer, and each holds that buffer.
  */
-import { allocateBytes, copyBytes, equalBytes } from '../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, equalBytes, withView } from '../base/resp/byte-ranges.js';
 import type { Request } from '../base/resp/request.js';
+import type { SharedBuffer } from '../base/resp/shared-buffer.js';
+import { blockCounts, isLeaving } from '../data/keyspace/store/blocks.js';
 import { BlockPool, isOverflow } from './block-pool.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
@@ -17,6 +21,8 @@ const MAX_BLOCK_BYTES = 64 * 1024;
 const BLOCKS_PER_BACKLOG = 16;
 /** Lag comes in bursts, so its memory is kept for so many calls of the periodic work. */
 const OVERFLOW_IDLE_CHECKS = 5;
+/** The periodic work copies at most so much out of shared buffers, because clients wait meanwhile. */
+const MAX_UNSHARED_BYTES = 8 * 1024 * 1024;
 
 class Block {
   bytes: Buffer;
@@ -33,8 +39,11 @@ class Block {
     /** Offset of the first byte. */
     readonly start: number,
     readonly pool: BlockPool,
+    /** The buffer of which the bytes are a view; null if they are the pool's. */
+    public shared: SharedBuffer | null = null,
+    bytes = pool.take(),
   ) {
-    this.bytes = pool.take();
+    this.bytes = bytes;
     this.capacity = pool.blockBytes;
   }
 
@@ -52,6 +61,8 @@ export class Backlog {
   private capacityBytes: number;
   private checkedOverflowCount = 0;
   private idleChecks = 0;
+  /** The size of the blocks in shared buffers. */
+  private sharedBytes = 0;
 
   /**
    * @param sizeBytes how many bytes to keep
@@ -111,6 +122,12 @@ export class Backlog {
     this.idleChecks = overflowCount === this.checkedOverflowCount ? this.idleChecks + 1 : 0;
     this.checkedOverflowCount = overflowCount;
     if (this.idleChecks >= OVERFLOW_IDLE_CHECKS) this.releaseOverflow();
+    if (this.sharedBytes > 0) this.unshare();
+  }
+
+  /** Leaves the shared buffers to the garbage collector, because sockets may still read them. */
+  abandon(): void {
+    blockCounts.garbageBytes += this.sharedBytes;
   }
 
   /** Gives up the memory that lagging readers have left. Returns false if there is none, or if one still needs it. */
@@ -119,7 +136,7 @@ export class Backlog {
     if (pool.overflowBytes === 0) return false;
     // An idle stream would keep a whole slab for its last blocks.
     for (let block: Block | null = this.head; block !== null; block = block.next) {
-      if (block.pool !== pool || !isOverflow(block.bytes)) continue;
+      if (block.pool !== pool || block.shared !== null || !isOverflow(block.bytes)) continue;
       const bytes = pool.takePermanent();
       if (bytes === null) return false;
       block.bytes.copy(bytes, 0, 0, block.used);
@@ -129,11 +146,33 @@ export class Backlog {
     return true;
   }
 
-  /** Appends a copy of the bytes. */
-  append(bytes: Buffer, start = 0, end = bytes.length): void {
+  /** Appends the bytes. They are copied, except for the whole blocks of a large range in a shared buffer. */
+  append(bytes: Buffer, start = 0, end = bytes.length, shared: SharedBuffer | null = null): void {
+    if (shared === null) return this.appendCopy(bytes, start, end);
+    const { blockBytes } = this.pool;
+    const from = start + this.tail.capacity - this.tail.used;
+    // The last byte is copied, so that a cursor at the end of the stream keeps no shared buffer.
+    const to = from + Math.floor((end - 1 - from) / blockBytes) * blockBytes;
+    if (!shared.isWorthHolding(to - from)) return this.appendCopy(bytes, start, end);
+    this.appendCopy(bytes, start, from);
+    for (let at = from; at < to; at += blockBytes) {
+      const block = new Block(
+        this.tail.end,
+        this.pool,
+        shared.hold(),
+        withView(bytes.subarray(at, at + blockBytes)),
+      );
+      block.used = blockBytes;
+      this.sharedBytes += blockBytes;
+      this.addBlock(block);
+    }
+    this.appendCopy(bytes, to, end);
+  }
+
+  private appendCopy(bytes: Buffer, start: number, end: number): void {
     let taken = start;
     while (taken < end) {
-      if (this.tail.used === this.tail.capacity) this.addBlock();
+      if (this.tail.used === this.tail.capacity) this.addBlock(new Block(this.tail.end, this.pool));
       const { tail } = this;
       const copied = Math.min(end - taken, tail.capacity - tail.used);
       copyBytes(bytes, taken, tail.bytes, tail.used, copied);
@@ -159,12 +198,48 @@ export class Backlog {
       if (head.next === null || head.readers > 0 || this.length - head.used < this.limitBytes) return;
       this.capacityBytes -= head.capacity;
       this.head = head.next;
-      if (head.pool === this.pool) head.pool.giveBack(head.bytes, head.isReusable);
+      if (head.shared !== null) this.release(head, head.shared);
+      else if (head.pool === this.pool) head.pool.giveBack(head.bytes, head.isReusable);
     }
   }
 
-  private addBlock(): void {
-    const block = new Block(this.tail.end, this.pool);
+  private release({ capacity, isReusable }: Block, shared: SharedBuffer): void {
+    this.sharedBytes -= capacity;
+    if (isReusable) shared.release();
+    else blockCounts.garbageBytes += shared.bytes.length;
+  }
+
+  /** Copies the blocks that keep much more memory than their own: the rest of a trimmed command, and those in a sparse region. */
+  private unshare(): void {
+    const trimmed = this.trimmedBuffer();
+    let leftBytes = MAX_UNSHARED_BYTES;
+    for (let block: Block | null = this.head; block !== null && leftBytes > 0; block = block.next) {
+      const { shared, pool, capacity } = block;
+      if (shared === null || block.readers > 0 || !block.isReusable) continue;
+      if (shared !== trimmed && !isLeaving(shared.bytes)) continue;
+      const bytes = pool === this.pool ? pool.take() : allocateBytes(capacity);
+      bytes.set(block.bytes);
+      block.bytes = bytes;
+      block.shared = null;
+      this.release(block, shared);
+      blockCounts.garbageBytes += capacity;
+      leftBytes -= capacity;
+    }
+  }
+
+  /** The oldest shared buffer, if the backlog alone holds it and uses only a part of it. */
+  private trimmedBuffer(): SharedBuffer | null {
+    let block: Block | null = this.head;
+    while (block !== null && block.shared === null) block = block.next;
+    const shared = block?.shared ?? null;
+    if (shared === null) return null;
+    let [count, usedBytes] = [0, 0];
+    for (; block?.shared === shared; block = block.next)
+      [count, usedBytes] = [count + 1, usedBytes + block.used];
+    return shared.holderCount === count && !shared.isWorthHolding(usedBytes) ? shared : null;
+  }
+
+  private addBlock(block: Block): void {
     this.capacityBytes += block.capacity;
     this.tail.next = block;
     this.tail = block;
@@ -240,7 +315,9 @@ export class BacklogCursor implements StreamCursor {
     let { block, position } = this;
     for (let at = start; at < end; block = block.next!, position = 0) {
       const length = Math.min(end - at, block.used - position);
-      if (!equalBytes(block.bytes, position, bytes, at, length)) return false;
+      const isSame =
+        block.shared?.bytes === bytes && block.bytes.byteOffset + position === bytes.byteOffset + at;
+      if (!isSame && !equalBytes(block.bytes, position, bytes, at, length)) return false;
       at += length;
     }
     this.skip(end - start);

@@ -8,6 +8,7 @@
  * to the offset per command, so that every write still has an offset of its own.
  */
 import { encodeCommands } from '../base/resp/command-writer.js';
+import type { SharedBuffer } from '../base/resp/shared-buffer.js';
 import type { PropagationSink } from '../engine/server/dispatch/propagation.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from './identity.js';
@@ -83,6 +84,7 @@ export class OutgoingStream implements PropagationSink {
   /** Stops keeping the stream. No cursor may be open. */
   dropBacklog(): void {
     this.offsetWithoutBacklog = this.offset;
+    this.currentBacklog?.abandon();
     this.currentBacklog = null;
     this.onNewBacklog();
   }
@@ -92,6 +94,7 @@ export class OutgoingStream implements PropagationSink {
     const sizeBytes = this.currentBacklog?.sizeBytes;
     this.offsetWithoutBacklog = offset;
     this.lastWrite = this.lastControlOffset = offset;
+    this.currentBacklog?.abandon();
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
     this.barriers.clear();
     this.forgetSelection();
@@ -103,24 +106,30 @@ export class OutgoingStream implements PropagationSink {
     this.selected = NONE;
   }
 
-  append(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
+  append(
+    databaseIndex: number,
+    bytes: Buffer,
+    start = 0,
+    end = bytes.length,
+    shared: SharedBuffer | null = null,
+  ): void {
     const backlog = this.currentBacklog;
     if (backlog === null) return this.countCommand();
     if (databaseIndex >= 0 && databaseIndex !== this.selected) {
       this.selected = databaseIndex;
       backlog.append(this.selectCommand(databaseIndex));
     }
-    backlog.append(bytes, start, end);
+    backlog.append(bytes, start, end, shared);
     this.lastWrite = backlog.offset;
     this.barriers.examine(bytes, start, end, this.lastWrite);
     this.onAppend();
   }
 
   /** Appends bytes of the master's stream unchanged. The caller has shown their commands to {@link barriers}. */
-  appendRaw(bytes: Buffer, start = 0, end = bytes.length): void {
+  appendRaw(bytes: Buffer, start = 0, end = bytes.length, shared: SharedBuffer | null = null): void {
     const backlog = this.currentBacklog;
     if (backlog === null) return;
-    backlog.append(bytes, start, end);
+    backlog.append(bytes, start, end, shared);
     this.lastWrite = backlog.offset;
     this.onAppend();
   }

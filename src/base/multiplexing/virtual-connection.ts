@@ -109,23 +109,20 @@ export class VirtualConnection implements Connection {
   }
 
   write(bytes: Buffer): void {
-    const { length } = bytes;
-    const written = this.tryWrite(bytes, length);
-    if (written === length) return;
-    if (this.bufferedBytes === 0) this.queueOffset = written;
-    this.queue.push(bytes);
-    this.bufferedBytes += length - written;
-    if (this.creditBytes > 0) this.link.awaitTurn(this);
+    this.enqueue(bytes, this.tryWrite(bytes, bytes.length));
+  }
+
+  /** All buffers take one subflow. A header on another one would arrive after its value, which the peer would have to buffer. */
+  writev(buffers: readonly Buffer[]): void {
+    if (this.phase !== Phase.Open) return;
+    this.measure(buffers.reduce((sum, { length }) => sum + length, 0));
+    for (const bytes of buffers) this.enqueue(bytes, this.sendFrames(bytes, 0, bytes.length));
   }
 
   tryWrite(bytes: Buffer, length: number, start = 0): number {
     if (this.phase !== Phase.Open) return length;
     if (length > this.link.knobs.linkShortDataBytes || this.burstBytes > 0) this.measure(length);
-    if (this.bufferedBytes > 0) return 0;
-    let at = 0;
-    for (let sent; at < length && (sent = this.sendFrame(bytes, start + at, start + length)) > 0;) at += sent;
-    if (at > 0) this.link.scheduleFlush();
-    return at;
+    return this.sendFrames(bytes, start, length);
   }
 
   sendNow(): void {
@@ -320,6 +317,23 @@ export class VirtualConnection implements Connection {
     this.allowedBytes += takenBytes + grownBytes;
     this.takenBytes = 0;
     this.link.first.writer.credit(this.number, takenBytes + grownBytes);
+  }
+
+  private enqueue(bytes: Buffer, sentBytes: number): void {
+    if (sentBytes === bytes.length) return;
+    if (this.bufferedBytes === 0) this.queueOffset = sentBytes;
+    this.queue.push(bytes);
+    this.bufferedBytes += bytes.length - sentBytes;
+    if (this.creditBytes > 0) this.link.awaitTurn(this);
+  }
+
+  /** Returns the bytes that were sent. */
+  private sendFrames(bytes: Buffer, start: number, length: number): number {
+    if (this.bufferedBytes > 0) return 0;
+    let at = 0;
+    for (let sent; at < length && (sent = this.sendFrame(bytes, start + at, start + length)) > 0;) at += sent;
+    if (at > 0) this.link.scheduleFlush();
+    return at;
   }
 
   /** Returns the bytes that were sent. */

@@ -6,6 +6,9 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 const DEFAULTS = {
+  /** Commands, values and replies from this size on lie in shared buffers (base/resp/shared-buffer.ts). */
+  sharedBufferBytes: 64 * KIB,
+
   // The proxy.
 
   /** The defaults of the settings `maxClientBytes` and `maxTotalBytes`. */

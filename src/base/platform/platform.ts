@@ -112,6 +112,8 @@ export interface Connection {
    * may be none. The caller gives the others to `write`.
    */
   tryWrite?(bytes: Buffer, length: number, start?: number): number;
+  /** As {@link write} for each buffer, with fewer system calls. Callers use `writeAll` of write-all.ts. */
+  writev?(buffers: readonly Buffer[]): void;
   /** A virtual connection collects its output until the end of the turn. This sends it at once. */
   sendNow?(): void;
   /** Tells the server that the client behind a virtual connection has closed its side. Both directions stay open. */
@@ -278,6 +280,8 @@ export interface FileHandle {
    * @throws the system's error; part of the buffer may then be in the file
    */
   writeSync(bytes: Buffer, length?: number): void;
+  /** As {@link writeSync} for each buffer, with fewer system calls. */
+  writevSync?(buffers: readonly Buffer[]): void;
   /** Reads up to `maxBytes` from the current position. An empty buffer means the end. The bytes may lie in `room`, which has at least that size. */
   read(
     maxBytes: number,

@@ -9,6 +9,7 @@ import {
 } from './number-bytes.js';
 import { Request } from './request.js';
 import { LONGEST_BUFFER_BYTES } from './string-limits.js';
+import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
 const ASTERISK = 42;
 const DOLLAR = 36;
@@ -20,11 +21,18 @@ export class CommandWriter {
   buffer = NO_BYTES;
   /** The number of bytes written. */
   length = 0;
+  /** Set while a large argument has made the buffer a shared one. Others may hold it once the commands are complete. */
+  shared: SharedBuffer | null = null;
+  /** The buffer that the writer returns to afterwards. */
+  private unshared = NO_BYTES;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = 0;
 
   /** @param largestKeptBytes a larger buffer is not kept for the next commands */
-  constructor(private readonly largestKeptBytes = 1024 * 1024) {}
+  constructor(
+    private readonly largestKeptBytes = 1024 * 1024,
+    private readonly memory = UNSHARED_BUFFERS,
+  ) {}
 
   /** Begins a command. The caller then writes exactly `count` arguments, the name first. */
   begin(count: number): this {
@@ -84,6 +92,7 @@ export class CommandWriter {
 
   clear(): this {
     this.length = 0;
+    if (this.shared !== null) this.moveTo(this.unshared, null);
     if (this.capacity <= this.largestKeptBytes) return this;
     this.buffer = NO_BYTES;
     this.capacity = 0;
@@ -101,20 +110,31 @@ export class CommandWriter {
 
   private grow(neededBytes: number): void {
     const doubled = Math.min(2 * this.capacity, LONGEST_BUFFER_BYTES);
-    const larger = allocateBytes(Math.max(neededBytes + SMALLEST_BYTES, doubled));
-    copyBytes(this.buffer, 0, larger, 0, this.length);
-    this.buffer = larger;
-    this.capacity = larger.length;
+    const sizeBytes = Math.max(neededBytes + SMALLEST_BYTES, doubled);
+    if (this.shared === null && neededBytes - this.length < this.memory.minSharedBytes)
+      return this.moveTo(allocateBytes(sizeBytes), null);
+    const shared = SharedBuffer.allocate(this.memory, sizeBytes);
+    if (this.shared === null) this.unshared = this.buffer;
+    this.moveTo(shared.bytes, shared);
+  }
+
+  private moveTo(buffer: Buffer, shared: SharedBuffer | null): void {
+    copyBytes(this.buffer, 0, buffer, 0, this.length);
+    this.shared?.release();
+    this.shared = shared;
+    if (shared === null) this.unshared = NO_BYTES;
+    this.buffer = buffer;
+    this.capacity = buffer.length;
   }
 }
 
-const shared = new CommandWriter();
+const scratch = new CommandWriter();
 
 /** Encodes commands as consecutive RESP arrays. */
 export function encodeCommands(commands: readonly (readonly string[])[]): Buffer {
-  for (const command of commands) shared.words(command);
-  const bytes = Buffer.from(shared.buffer.subarray(0, shared.length));
-  shared.clear();
+  for (const command of commands) scratch.words(command);
+  const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
+  scratch.clear();
   return bytes;
 }
 

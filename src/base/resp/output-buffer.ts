@@ -1,8 +1,9 @@
 /**
  * Encodes a client's replies into pooled chunks and writes them to the connection. A reply allocates nothing while
- * the chunk has room.
+ * the chunk has room. Large strings stay in shared buffers, which are held until the connection has sent them.
  */
 import type { Connection } from '../platform/platform.js';
+import { writeAll } from '../platform/write-all.js';
 import { withoutLineBreaks } from './ascii.js';
 import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './byte-ranges.js';
 import {
@@ -15,6 +16,7 @@ import {
   writeLineEnd,
 } from './number-bytes.js';
 import type { ProtocolVersion, ReplySink } from './reply-sink.js';
+import { releaseAll, SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
 const CHUNK_BYTES = 16 * 1024;
 /** A client whose replies exceed the first chunk gets one of this size instead, because each write to a socket is costly. */
@@ -41,6 +43,9 @@ export class ReplyTooLarge extends Error {}
 export class ChunkPool {
   private readonly free: Buffer[] = [];
   private readonly freeLarge: Buffer[] = [];
+
+  /** @param memory for strings that are too large for chunks */
+  constructor(readonly memory = UNSHARED_BUFFERS) {}
 
   take(): Buffer {
     return this.free.pop() ?? allocateBytes(CHUNK_BYTES);
@@ -77,12 +82,19 @@ export class OutputBuffer implements ReplySink {
   /** The chunks that the pieces are in; null for buffers that belong to somebody else. */
   private pieceChunks: (Buffer | null)[] = [];
   private pieceBytes = 0;
+  /** The shared buffers of the pieces, and those that the connection may still read. Null while there are none. */
+  private holds: SharedBuffer[] | null = null;
+  private sentHolds: SharedBuffer[] | null = null;
 
   constructor(private readonly pool: ChunkPool) {}
 
   /** Bytes that are written and not yet flushed. */
   get pendingBytes(): number {
     return this.pieceBytes + this.used;
+  }
+
+  get minSharedBytes(): number {
+    return this.pool.memory.minSharedBytes;
   }
 
   ok(): void {
@@ -144,6 +156,14 @@ export class OutputBuffer implements ReplySink {
     const at = writeHeader(chunk, used, DOLLAR, length);
     copyBytes(bytes, start, chunk, at, length);
     this.used = writeLineEnd(chunk, at + length);
+  }
+
+  bulkShared(shared: SharedBuffer, start: number, end: number): void {
+    if (this.isMuted || !shared.isWorthHolding(end - start)) return this.bulkBuffer(shared.bytes, start, end);
+    this.header(DOLLAR, end - start);
+    this.append(shared.bytes.subarray(start, end));
+    (this.holds ??= []).push(shared.hold());
+    this.lineEnd();
   }
 
   /** Copies bulk strings that are encoded already. */
@@ -221,8 +241,9 @@ export class OutputBuffer implements ReplySink {
   }
 
   raw(bytes: string): void {
-    if (bytes.length > CHUNK_BYTES) this.append(Buffer.from(bytes, 'latin1'));
-    else if (this.reserve(bytes.length)) this.used = writeLatin1(this.chunk, this.used, bytes);
+    if (bytes.length <= CHUNK_BYTES) {
+      if (this.reserve(bytes.length)) this.used = writeLatin1(this.chunk, this.used, bytes);
+    } else if (!this.isMuted) writeLatin1(this.appendRoom(bytes.length), 0, bytes);
   }
 
   /** Appends encoded RESP. The buffer must not change afterwards. */
@@ -237,6 +258,7 @@ export class OutputBuffer implements ReplySink {
     this.pool.release(this.chunk);
     this.forgetChunk();
     this.clearPieces();
+    if (this.holds !== null) releaseAll(this.takeHolds()!);
   }
 
   /** Takes back what was written since {@link pendingBytes} had this value. */
@@ -263,8 +285,21 @@ export class OutputBuffer implements ReplySink {
     }
   }
 
-  /** Removes and returns all bytes, so that the caller can send them later. */
+  /** Hands over the holds of the unwritten bytes. The caller then calls {@link take}, and later {@link send}. */
+  takeHolds(): SharedBuffer[] | null {
+    const { holds } = this;
+    this.holds = null;
+    return holds;
+  }
+
+  /** Removes and returns all bytes, so that the caller can send them later. They are copied unless it has taken their holds. */
   take(): Buffer[] {
+    if (this.holds !== null) {
+      const copy = allocateBytes(this.pendingBytes);
+      this.copyLast(copy.length, copy, 0);
+      this.clear();
+      return [copy];
+    }
     const { chunk, used } = this;
     if (this.pieces.length === 0) {
       // A short reply is copied, so that other clients can use its chunk in the meantime.
@@ -280,6 +315,7 @@ export class OutputBuffer implements ReplySink {
 
   /** Writes all bytes to the connection. */
   flush(connection: Connection): void {
+    if (this.holds !== null) return this.flushShared(connection);
     if (this.pieces.length > 0) {
       const { pieces, pieceChunks } = this;
       this.clearPieces();
@@ -301,6 +337,43 @@ export class OutputBuffer implements ReplySink {
     const written = connection.tryWrite?.(chunk, used) ?? 0;
     if (written < used) connection.write(chunk.subarray(written, used));
     if (connection.bufferedBytes === 0) this.pool.release(chunk);
+  }
+
+  /** Writes bytes that were taken earlier, and takes their holds back. */
+  send(connection: Connection, pieces: readonly Buffer[], holds: SharedBuffer[] | null): void {
+    if (holds === null) {
+      for (const piece of pieces) connection.write(piece);
+      return;
+    }
+    writeAll(connection, pieces);
+    this.sentHolds = this.sentHolds?.concat(holds) ?? holds;
+    if (connection.bufferedBytes === 0) this.releaseSent();
+  }
+
+  /** Called when the connection has drained, or is closed. */
+  releaseSent(): void {
+    if (this.sentHolds !== null) releaseAll(this.sentHolds);
+    this.sentHolds = null;
+  }
+
+  private flushShared(connection: Connection): void {
+    this.closeChunk();
+    const { pieces, pieceChunks } = this;
+    this.clearPieces();
+    this.send(connection, pieces, this.takeHolds());
+    if (connection.bufferedBytes > 0) return;
+    for (const chunk of pieceChunks) if (chunk !== null) this.pool.release(chunk);
+  }
+
+  /** Appends a piece in a buffer of its own, which the caller fills. */
+  private appendRoom(length: number): Buffer {
+    this.checkLimit(length);
+    const shared = length < this.minSharedBytes ? null : SharedBuffer.allocate(this.pool.memory, length);
+    const room = shared?.bytes.subarray(0, length) ?? Buffer.allocUnsafe(length);
+    if (shared !== null) (this.holds ??= []).push(shared);
+    this.closeChunk();
+    this.addPiece(room, null);
+    return room;
   }
 
   /** Makes room for at most the bytes of a small chunk. Returns false if replies are dropped. */
@@ -342,9 +415,8 @@ export class OutputBuffer implements ReplySink {
 
   /** The bytes are copied, because a value may change in place before the socket has sent it. */
   private rawRange(bytes: Buffer, start: number, end: number): void {
-    if (end - start > OWN_BUFFER_LENGTH && !this.isMuted) {
-      this.checkLimit(end - start);
-      this.append(Buffer.from(bytes.subarray(start, end)));
+    if (end - start >= Math.min(this.minSharedBytes, OWN_BUFFER_LENGTH) && !this.isMuted) {
+      bytes.copy(this.appendRoom(end - start), 0, start, end);
       return;
     }
     for (let at = start; at < end && this.reserve(1);) {

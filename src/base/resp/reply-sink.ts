@@ -1,4 +1,5 @@
 /** The interface to which command handlers write replies: a client's output buffer or a script's collector. */
+import type { SharedBuffer } from './shared-buffer.js';
 
 export type ProtocolVersion = 2 | 3;
 
@@ -13,6 +14,7 @@ export interface ReplySink {
   errorCount: number;
   /** The text of the last error, with its code but without the leading dash. */
   lastError: string;
+  readonly minSharedBytes: number;
 
   ok(): void;
   simple(text: string): void;
@@ -24,6 +26,8 @@ export interface ReplySink {
   bulk(bytes: string): void;
   /** Writes the bytes from `start` up to but not including `end`; all of them by default. */
   bulkBuffer(bytes: Buffer, start?: number, end?: number): void;
+  /** As {@link bulkBuffer}, without a copy. For at least {@link minSharedBytes}. */
+  bulkShared(shared: SharedBuffer, start: number, end: number): void;
   /** Writes an integer as a bulk string. */
   bulkInteger(value: number): void;
   /** The null reply in place of a string or of any type: `$-1` / `_`. */

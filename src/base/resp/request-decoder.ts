@@ -11,6 +11,7 @@ import { integerIn } from './number-bytes.js';
 import { MOST_ARGUMENTS, type Request } from './request.js';
 import { sliceBytes } from './short-bytes.js';
 import { LONGEST_BUFFER_BYTES, LONGEST_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
+import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
 /** The result of {@link RequestDecoder.next}. */
 export const enum Decoded {
@@ -41,6 +42,8 @@ const CHUNK_BYTES = 64 * 1024;
 const FIRST_RESERVE_BYTES = 2 * 1024 * 1024;
 /** Each step copies the command into new pages. Reserved pages cost nothing until they are written. */
 const RESERVE_FACTOR = 8;
+/** Room for the options after a large value. */
+const TRAILING_BYTES = 256;
 /** The free memory is checked while an argument of this size arrives. */
 const LARGE_BULK_BYTES = 1024 * 1024;
 const LONGEST_COMMAND_BYTES = LONGEST_BUFFER_BYTES - 16 * CHUNK_BYTES;
@@ -60,15 +63,6 @@ const EMPTY_BULK_HEADER = '$0\r\n';
 const JOIN_BYTES = 2 * CHUNK_BYTES;
 const freeJoinBuffers: Buffer[] = [];
 
-/** The source of the buffers for commands that arrive in parts. */
-export interface DecoderMemory {
-  /** A buffer of at least this size. */
-  readonly allocate: (sizeBytes: number) => Buffer;
-  readonly free: (buffer: Buffer) => void;
-}
-
-const COLLECTED_MEMORY: DecoderMemory = { allocate: allocateBytes, free: () => undefined };
-
 export class RequestDecoder {
   errorText = '';
   /** False until the client has authenticated. It may then only send small requests. */
@@ -79,12 +73,16 @@ export class RequestDecoder {
   refusalOfBulk: ((bytes: number) => string | null) | null = null;
   /** The bytes of all commands returned so far, exactly as received. Replication offsets count these. */
   consumedBytes = 0;
+  /** The peer sends what it announces, so a large command gets its whole buffer at once. */
+  trustsLengths = false;
 
   /** The input from the start of the next command up to `end`. */
   private buffer = NO_BYTES;
   private position = 0;
   private end = 0;
   private owner: 'caller' | 'pool' | 'decoder' = 'caller';
+  /** Set while the decoder's own buffer is large. Consumed bytes never change, so others may hold them. */
+  private shared: SharedBuffer | null = null;
   private inlineWriter: CommandWriter | null = null;
   /** The length of the last inline command, as received. */
   private inlineBytes = 0;
@@ -101,7 +99,8 @@ export class RequestDecoder {
   private bytesToDrop = 0;
   private droppedBytes = 0;
 
-  constructor(private readonly memory = COLLECTED_MEMORY) {}
+  /** @param memory the source of the buffers for commands that arrive in parts */
+  constructor(private readonly memory = UNSHARED_BUFFERS) {}
 
   /** Bytes received that belong to no returned command. */
   get unreturnedBytes(): number {
@@ -124,6 +123,23 @@ export class RequestDecoder {
     const start = this.lineEnd(this.lineEnd(this.position) + 2) + 2;
     const end = this.find(CR, start, Math.min(this.end, start + LONGEST_NAME_BYTES));
     return end < 0 ? '' : sliceBytes(this.buffer, start, end - start);
+  }
+
+  /**
+   * The most input that moves no large command. The caller feeds a longer chunk in two parts, and takes the complete commands between
+   * them. So a buffer is hardly larger than its command, and can stay as the value.
+   */
+  get fittingBytes(): number {
+    return this.shared === null || this.end === this.buffer.length ? Infinity : this.buffer.length - this.end;
+  }
+
+  /** The shared buffer that has the input, which ends at {@link endPosition}; null if the input lies in another buffer. */
+  get sharedInput(): SharedBuffer | null {
+    return this.shared;
+  }
+
+  get endPosition(): number {
+    return this.end;
   }
 
   /** Adds the bytes just received. The caller may reuse the chunk after {@link retain}. */
@@ -194,6 +210,7 @@ export class RequestDecoder {
   /** Consumes the next command, which {@link peek} has found. */
   skip(request: Request): void {
     this.consume(request.end - request.start);
+    if (this.shared !== null) request.shareIn(this.shared);
   }
 
   /** Puts the command that was consumed last back into the input. */
@@ -211,6 +228,10 @@ export class RequestDecoder {
     return this.remaining === 0 || this.bulkLength < 0 ? 0 : this.checkedBytes + this.bulkLength + 2;
   }
 
+  private get isLargeCommand(): boolean {
+    return this.announcedBytes >= Math.min(this.memory.minSharedBytes, JOIN_BYTES);
+  }
+
   /** The length of the current command if its missing arguments are a little longer than the others; 0 between commands. */
   private get estimatedBytes(): number {
     const { argumentCount, remaining, checkedBytes } = this;
@@ -219,13 +240,17 @@ export class RequestDecoder {
   }
 
   /**
-   * The next size on the way to the announced length. The last step fits the command and one more read.
+   * The next size on the way to the announced length. The last step fits the command.
    * So equal commands take equal memory, however their bytes arrive.
    */
   private reserveFor(neededBytes: number): number {
     const { announcedBytes } = this;
-    let sizeBytes = announcedBytes > JOIN_BYTES ? announcedBytes + CHUNK_BYTES : announcedBytes;
-    while (sizeBytes > FIRST_RESERVE_BYTES && sizeBytes >= RESERVE_FACTOR * neededBytes)
+    let sizeBytes = announcedBytes + (this.isLargeCommand ? TRAILING_BYTES : 0);
+    while (
+      !this.trustsLengths &&
+      sizeBytes > FIRST_RESERVE_BYTES &&
+      sizeBytes >= RESERVE_FACTOR * neededBytes
+    )
       sizeBytes = Math.ceil(sizeBytes / RESERVE_FACTOR);
     return sizeBytes;
   }
@@ -233,7 +258,7 @@ export class RequestDecoder {
   /** The buffer grows by a factor, because a command can be large, and a client that has to wait can send much meanwhile. */
   private makeRoom(addedBytes: number): void {
     const neededBytes = this.end - this.position + addedBytes;
-    if (neededBytes <= Math.min(2 * addedBytes, JOIN_BYTES) && this.announcedBytes <= JOIN_BYTES) {
+    if (neededBytes <= Math.min(2 * addedBytes, JOIN_BYTES) && !this.isLargeCommand) {
       this.moveTo(freeJoinBuffers.pop() ?? allocateBytes(JOIN_BYTES), 'pool');
       return;
     }
@@ -250,7 +275,10 @@ export class RequestDecoder {
 
   private replaceBuffer(buffer: Buffer, owner: 'caller' | 'pool' | 'decoder', end: number): void {
     if (this.owner === 'pool') freeJoinBuffers.push(this.buffer);
+    else if (this.shared !== null) this.shared.release();
     else if (this.owner === 'decoder') this.memory.free(this.buffer);
+    const isShared = owner === 'decoder' && buffer.length >= this.memory.minSharedBytes;
+    this.shared = isShared ? new SharedBuffer(buffer, this.memory.free) : null;
     this.buffer = buffer;
     this.owner = owner;
     this.position = 0;

@@ -9,6 +9,7 @@ import { doubleIn, integerIn, LONGEST_INTEGER } from './number-bytes.js';
 import { parseInt64 } from './numbers.js';
 import { sliceBytes } from './short-bytes.js';
 import { LONGEST_STRING_BYTES } from './string-limits.js';
+import type { SharedBuffer } from './shared-buffer.js';
 
 const SHORTEST_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
 const SHORTEST_ARGUMENT_BYTES = '$0\r\n\r\n'.length;
@@ -56,6 +57,8 @@ export class Request {
   /** The range of the whole command. */
   start = 0;
   end = 0;
+  /** Set if the command is worth holding in its buffer, instead of a copy. */
+  shared: SharedBuffer | null = null;
   /** The request has its own copy of the bytes. */
   isKept = false;
   /** Bit `i` is set if `keyHashes[i]` has the hash of argument `i` as a key. Prefetching computes them. */
@@ -117,15 +120,23 @@ export class Request {
 
   setCommand(buffer: Buffer, start: number, end: number, count: number): void {
     if (buffer !== this.buffer) this.buffer = buffer;
+    this.shared = null;
     this.count = count;
     this.start = start;
     this.end = end;
     this.hashedKeys = 0;
   }
 
+  /** Lets the users of the request hold its buffer. */
+  shareIn(shared: SharedBuffer): void {
+    if (shared.bytes !== this.buffer) throw new Error('request: it lies in another buffer');
+    if (shared.isWorthHolding(this.end - this.start)) this.shared = shared;
+  }
+
   /** Empties the request, so that it keeps no large buffer in memory. */
   clear(): void {
     this.buffer = NO_BYTES;
+    this.shared = null;
     this.count = this.start = this.end = 0;
     if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = NO_BOUNDS;
   }

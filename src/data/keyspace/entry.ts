@@ -9,6 +9,7 @@
  * An entry follows its own changes, but not those through another entry of the same key.
  */
 import { copyBytes, NO_BYTES, writeLatin1, allocateBytes } from '../../base/resp/byte-ranges.js';
+import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { sliceBytes } from '../../base/resp/short-bytes.js';
 import type { Database } from './database.js';
 import { DELETED, EXPIRED, KEY_MISS, NEW_KEY, type KeyEvent } from './key-events.js';
@@ -250,6 +251,15 @@ export class Entry extends Value {
     }
     this.reset(type, 0, length, 0);
     this.setExpiry(expiresAtMs);
+  }
+
+  /** Replaces the value by a string that stays in its buffer. Returns false, and changes nothing, if the string is better copied. */
+  adoptString(shared: SharedBuffer, start: number, length: number, expiresAtMs: number | null): boolean {
+    const long = length > LONGEST_INLINE_BYTES ? LongBytes.adopt(shared, start, length) : null;
+    if (long === null) return false;
+    this.resetExpiring(TypeCode.String, 0, expiresAtMs);
+    this.setLarge(long);
+    return true;
   }
 
   /** Replaces the value and the expire time; see {@link take}. */
@@ -497,7 +507,7 @@ export class Entry extends Value {
       this.giveUpOutside();
       this.count = count;
       this.resize(length, 0);
-      copyBytes(bytes, 0, this.bytes, this.start, keptBytes);
+      copyBytes(bytes, start, this.bytes, this.start, keptBytes);
       long.free();
     }
   }

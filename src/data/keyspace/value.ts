@@ -3,6 +3,7 @@
  * packed collection), or a {@link LargeValue}. Only the handle of its type (value-types/) knows what the bytes mean.
  */
 import { copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { beginFrozen, endFrozen, freeValue } from './store/blocks.js';
 import type { LargeValue } from './store/large-value.js';
@@ -139,6 +140,11 @@ export abstract class Value {
     this.setLarge(source.giveUpOutside());
   }
 
+  /** The buffer of {@link bytes}, for a reader that wants to hold it; null if they lie in a record. */
+  share(): SharedBuffer | null {
+    return this.long?.share() ?? null;
+  }
+
   /** An independent value with the same content. */
   copy(): DetachedValue {
     return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.copy());
@@ -169,7 +175,7 @@ export abstract class Value {
     this.long = long;
     this.large = long === null ? outside : null;
     this.bytes = long === null ? NO_BYTES : long.block;
-    this.start = 0;
+    this.start = long === null ? 0 : long.start;
     this.length = long === null ? 0 : long.length;
     this.count = long === null ? 0 : long.count;
   }

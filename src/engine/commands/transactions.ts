@@ -23,7 +23,6 @@ function discard(client: Client): void {
     client.reply.error('ERR DISCARD without MULTI');
     return;
   }
-  client.transaction.release();
   client.server.discardTransaction(client);
   client.reply.ok();
 }
@@ -37,8 +36,10 @@ function exec(client: Client): void {
   const isDirty = server.isTransactionDirty(client);
   // The transaction ends before its commands run, so that they are executed instead of queued. The watches
   // end too, so that the commands do not touch the client's own watched keys.
-  server.discardTransaction(client);
+  client.transaction = null;
+  server.watching.unwatchAll(client);
   if (transaction.failed) {
+    transaction.release();
     reply.error('EXECABORT Transaction discarded because of previous errors.');
     return;
   }

@@ -12,6 +12,7 @@ import {
   writeLineEnd,
 } from '../../base/resp/number-bytes.js';
 import { Request } from '../../base/resp/request.js';
+import { SharedBuffer, type BufferSource } from '../../base/resp/shared-buffer.js';
 import type { CommandTable } from '../server/dispatch/command-table.js';
 import type { Command } from '../server/dispatch/command.js';
 import { noValues, type LuaValue } from './lua/value.js';
@@ -22,7 +23,6 @@ const DOLLAR = 36;
 const LINE_END_BYTES = 2;
 /** The header and the line end of the longest string. */
 const FRAME_BYTES = '$536870912\r\n\r\n'.length;
-const LARGEST_KEPT_BYTES = 1024 * 1024;
 /** These limit the memory of the remembered calls. With a power of two their starts would compete for the same cache lines. */
 const REMEMBERED_CALL_BYTES = 1088;
 const MOST_REMEMBERED_CALLS = 512;
@@ -113,8 +113,13 @@ export class CallEncoder {
   private pageUsedBytes = 0;
   /** For calls that are not remembered. */
   private other = new EncodedCall(NO_BYTES, 0, 0);
+  /** The last large call. It has a buffer of its own, which can become a value. */
+  private large: { readonly call: EncodedCall; readonly shared: SharedBuffer } | null = null;
 
-  constructor(private readonly commands: Pick<CommandTable, 'findRequested'>) {}
+  constructor(
+    private readonly commands: Pick<CommandTable, 'findRequested'>,
+    private readonly memory: BufferSource,
+  ) {}
 
   /**
    * The result is valid until the next call.
@@ -128,6 +133,7 @@ export class CallEncoder {
     mostBytes: number,
     site: number,
   ): EncodedCall {
+    if (mostBytes >= this.memory.minSharedBytes) return this.encodeLarge(values, from, count, mostBytes);
     const call =
       mostBytes <= REMEMBERED_CALL_BYTES
         ? (this.remembered[site % MOST_REMEMBERED_CALLS] ??= this.newCall())
@@ -138,10 +144,27 @@ export class CallEncoder {
 
   /** Lets go of a large buffer. */
   clear(): void {
-    if (this.other.buffer.length <= LARGEST_KEPT_BYTES) return;
+    if (this.large === null) return;
     // The client still has the request.
-    this.other.request.clear();
-    this.other = new EncodedCall(NO_BYTES, 0, 0);
+    this.large.call.request.clear();
+    this.large.shared.release();
+    this.large = null;
+  }
+
+  private encodeLarge(
+    values: readonly LuaValue[],
+    from: number,
+    count: number,
+    mostBytes: number,
+  ): EncodedCall {
+    this.clear();
+    const shared = SharedBuffer.allocate(this.memory, mostBytes);
+    const call = new EncodedCall(shared.bytes, 0, 0);
+    this.large = { call, shared };
+    call.write(values, from, count);
+    call.request.shareIn(shared);
+    call.named = this.commands.findRequested(call.request);
+    return call;
   }
 
   private newCall(): EncodedCall {
@@ -156,11 +179,7 @@ export class CallEncoder {
 
   private otherFor(mostBytes: number): EncodedCall {
     if (mostBytes > this.other.buffer.length)
-      this.other = new EncodedCall(
-        allocateBytes(Math.max(mostBytes, Math.min(2 * mostBytes, LARGEST_KEPT_BYTES))),
-        0,
-        0,
-      );
+      this.other = new EncodedCall(allocateBytes(2 * mostBytes), 0, 0);
     return this.other;
   }
 }

@@ -12,6 +12,7 @@ import type { Heap } from './lua/heap.js';
 import { STRING_BYTES } from './lua/strings.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
+import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 
 const LINE_FEED = 10;
 /** A longer array grows with its elements, so that the memory limit can stop it. */
@@ -87,6 +88,10 @@ export class ReplyCollector extends OutputBuffer {
       this.heap.allocatedBytes += STRING_BYTES + end - start;
       if (!this.heap.isExhausted) this.put(sliceBytes(bytes, start, end - start));
     }
+  }
+
+  override bulkShared({ bytes }: SharedBuffer, start: number, end: number): void {
+    this.bulkBuffer(bytes, start, end);
   }
 
   override encodedBulks(bytes: Buffer, from: number, to: number): void {

@@ -41,7 +41,7 @@ export class ScriptClient implements Undoer {
     private readonly allowsDeniedCommands: () => boolean,
     heap: Heap,
   ) {
-    this.encoder = new CallEncoder(server.commands);
+    this.encoder = new CallEncoder(server.commands, server.buffers);
     this.collector = new ReplyCollector(server.chunkPool, heap);
     this.client = new Client(server, 0, null, 0, this.collector);
     this.client.isScript = true;

@@ -66,6 +66,8 @@ import { Statistics } from './statistics/statistics.js';
 import { DatasetClock } from './dataset-clock.js';
 import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
+import type { BufferSource } from '../../base/resp/shared-buffer.js';
+import { allocateBlock, freeBlock } from '../../data/keyspace/store/blocks.js';
 
 /** Memory of the replication stream. The server has one copy of it for all replicas. */
 export interface ReplicationMemory {
@@ -123,9 +125,11 @@ export class Server {
   readonly keyspace: Keyspace;
   readonly commands = new CommandTable();
   readonly acl: Acl;
-  readonly chunkPool = new ChunkPool();
+  /** The memory of large requests and replies. It is that of the dataset, so a request's buffer can become a value. */
+  readonly buffers: BufferSource;
+  readonly chunkPool: ChunkPool;
   readonly statistics = new Statistics();
-  readonly propagation = new Propagation();
+  readonly propagation: Propagation;
   readonly gates = new Gates();
   readonly heldReplies = new HeldReplies();
   readonly pubsub = new PubSub();
@@ -249,6 +253,9 @@ export class Server {
   constructor(parts: ServerParts) {
     this.platform = parts.platform;
     this.knobs = knobsOf(parts.platform);
+    this.buffers = { minSharedBytes: this.knobs.sharedBufferBytes, allocate: allocateBlock, free: freeBlock };
+    this.chunkPool = new ChunkPool(this.buffers);
+    this.propagation = new Propagation(this.buffers);
     this.steadyClock = new SteadyClock(parts.platform.clock);
     this.datasetClock = new DatasetClock(parts.platform.clock);
     this.config = parts.config;
@@ -411,6 +418,7 @@ export class Server {
 
   /** Discards MULTI and WATCH state. */
   discardTransaction(client: Client): void {
+    client.transaction?.release();
     client.transaction = null;
     this.watching.unwatchAll(client);
   }

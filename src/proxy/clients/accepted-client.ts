@@ -4,7 +4,7 @@ import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
 import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout.js';
 import { Kind } from '../commands/kinds.js';
-import type { ProxyContext } from '../context.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { REPLY_MISMATCH } from '../own-replies.js';
 import { PacedInput, type InputOwner } from '../paced-input.js';
@@ -185,6 +185,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     const { queue } = this;
     const { tail } = queue;
     queue.append(chunk);
+    if (queue.hasPartial && !exceedsLimits(this.context, queue.neededBytes)) queue.expectRest();
     if (queue.tail === tail) return;
     this.context.counters.commands += queue.tail - tail;
     this.waits.noteArrival();

@@ -161,6 +161,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
       this.reader.flush();
       if (!this.isClosed) partial.drop(rest - start);
     }
+    if (partial.end > 0 && !this.isTooLarge(partial.length)) partial.expect(this.scanner.missingBytes);
     this.owner.onProgress();
   }
 
@@ -206,7 +207,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     const { position } = this.scanner;
     if (this.isStreaming) {
       reader.onMoreOfReply(bytes, start, position);
-    } else if (exceedsLimits(this.context, position - start) && reader.mayStream && this.tunnel === null) {
+    } else if (this.mustStream(position - start) && reader.mayStream && this.tunnel === null) {
       reader.onStartOfReply(bytes.subarray(start, position));
       if (this.isClosed) return bytes.length;
       this.isStreaming = true;
@@ -216,6 +217,19 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     }
     this.scannedBytes = 0;
     return position;
+  }
+
+  /** A reply that will exceed the client's limit is passed on from its start, because waiting would not keep it whole. */
+  private mustStream(receivedBytes: number): boolean {
+    const { context } = this;
+    return (
+      receivedBytes > context.knobs.proxyGuaranteedBytes &&
+      (exceedsLimits(context, receivedBytes) || this.isTooLarge(receivedBytes))
+    );
+  }
+
+  private isTooLarge(receivedBytes: number): boolean {
+    return receivedBytes + this.scanner.missingBytes > this.context.settings.maxClientBytes;
   }
 
   private endStream(bytes: Buffer, start: number, end: number): void {

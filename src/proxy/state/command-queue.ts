@@ -140,6 +140,11 @@ export class CommandQueue {
     this.scannedPosition = at + shift;
   }
 
+  /** Reserves the memory for the rest of the argument that is arriving. */
+  expectRest(): void {
+    this.bytes.expect(this.scanner.missingBytes);
+  }
+
   /** Whether a part of the only command has arrived since the last call. The server has not seen it, and takes the client for idle. */
   takeUploadProgress(): boolean {
     const before = this.uploadPosition;

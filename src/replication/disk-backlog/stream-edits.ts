@@ -12,6 +12,8 @@
  * for each, so every offset at which it can stop is also the end of a command at all other servers.
  */
 import { EDITS_PREFIX } from '../../engine/persistence/aof/backlog-index.js';
+import type { ByteRun } from '../../engine/persistence/aof/log-backlog.js';
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import { Request } from '../../base/resp/request.js';
 import type { BacklogCursor } from '../backlog.js';
@@ -38,12 +40,16 @@ export class EditWriter {
   private count = 0;
 
   /** Returns the annotations that make the next `streamBytes` of the cursor from a section. The cursor passes these bytes. */
-  write(log: Buffer, start: number, end: number, stream: BacklogCursor, streamBytes: number): string {
+  write(section: readonly ByteRun[], stream: BacklogCursor, streamBytes: number): string {
     const { logged, streamed } = this;
     const streamEnd = stream.next + streamBytes;
-    let at = start;
+    let log = NO_BYTES;
+    let at = 0;
+    let end = 0;
+    let nextRun = 0;
     let mayEqualRest = true;
     for (let left = streamBytes; left > 0; left = streamEnd - stream.next) {
+      if (at === end && nextRun < section.length) ({ bytes: log, start: at, end } = section[nextRun++]);
       if (mayEqualRest && end - at <= left && at < end && stream.skipEqual(log, at, end)) {
         at += this.add('=', end - at);
         continue;

@@ -92,11 +92,11 @@ export class StreamRecorder implements LogBacklog {
   }
 
   annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string {
-    const { bytes, sectionStart, length } = section;
+    const { bytes, sectionStart, sectionBytes } = section;
     const { cursor } = this;
     const streamBytes = position.offset - this.offset;
     if (!this.isEnabled) return this.isIndexDue ? this.wholeIndex(position) : '';
-    const isReadable = Math.max(streamBytes, length - sectionStart) <= LARGEST_SECTION_BYTES;
+    const isReadable = Math.max(streamBytes, sectionBytes) <= LARGEST_SECTION_BYTES;
     if (!isReadable || !this.isInHistory || streamBytes < 0 || streamBytes > this.unrecordedBytes) {
       this.beginAnew();
       return indexLines([], []);
@@ -104,11 +104,11 @@ export class StreamRecorder implements LogBacklog {
     const index = this.extendIndex(position, section, fileBytes);
     this.replid = position.replid;
     this.offset = position.offset;
-    const mayBeEqual = isAdvance && index === '' && streamBytes === length - sectionStart;
-    if (mayBeEqual && cursor?.skipEqual(bytes, sectionStart, length) === true) return '';
+    const mayBeEqual =
+      isAdvance && index === '' && streamBytes === sectionBytes && section.isSectionContiguous;
+    if (mayBeEqual && cursor?.skipEqual(bytes, sectionStart, sectionStart + sectionBytes) === true) return '';
     return (
-      index +
-      (cursor === null ? NO_EDITS : this.edits.write(bytes, sectionStart, length, cursor, streamBytes))
+      index + (cursor === null ? NO_EDITS : this.edits.write(section.sectionRuns(), cursor, streamBytes))
     );
   }
 

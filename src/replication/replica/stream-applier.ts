@@ -6,10 +6,10 @@
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
  * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-watch.ts).
  */
-import { allocateBlock, freeBlock } from '../../data/keyspace/store/blocks.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { Decoded } from '../../base/resp/request-decoder.js';
 import type { Request } from '../../base/resp/request.js';
+import { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { Pipeline } from '../../engine/server/dispatch/pipeline.js';
@@ -53,7 +53,7 @@ export class StreamApplier {
   private applied: Offset;
   private received: Offset;
   /** Received bytes that were not applied, because a command or a transaction is incomplete or waits. */
-  private readonly unapplied: { readonly block: Buffer; start: number; readonly end: number }[] = [];
+  private readonly unapplied: { readonly shared: SharedBuffer; start: number; end: number }[] = [];
   private closed = false;
   private waitsForSuspended = false;
   private hasYielded = false;
@@ -76,6 +76,7 @@ export class StreamApplier {
     this.client = server.clients.createInternal('master', connection);
     this.client.database = server.keyspace.databases[start.databaseIndex] ?? server.keyspace.databases[0];
     this.client.decoder.maxBulkBytes = LONGEST_STRING_BYTES;
+    this.client.decoder.trustsLengths = true;
     this.client.reply.isMuted = true;
     this.client.onResume = () => this.resume();
     server.clients.register(this.client);
@@ -122,6 +123,13 @@ export class StreamApplier {
 
   /** Takes a piece of the stream. The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
+    const { fittingBytes } = this.client.decoder;
+    if (chunk.length <= fittingBytes) return this.receive(chunk);
+    this.receive(chunk.subarray(0, fittingBytes));
+    this.receive(chunk.subarray(fittingBytes));
+  }
+
+  private receive(chunk: Buffer): void {
     if (this.closed) return;
     const { server, client } = this;
     this.received = advance(this.received, chunk.length);
@@ -131,11 +139,13 @@ export class StreamApplier {
     const appliedBefore = this.applied;
     server.stalls.noteBytes(this.received - this.applied);
     client.decoder.feed(chunk);
+    const isHeld = this.holdInput(chunk.length);
     // CLIENT PAUSE also stops the stream from changing the dataset. The bytes are kept until the end of the pause.
     if (!server.pause.holdsStream) this.execute();
     client.decoder.retain();
     // Executed commands belong to the history, even if one of them has closed this stream.
-    this.forward(chunk, this.applied - appliedBefore);
+    if (isHeld) this.forward(NOTHING, this.applied - appliedBefore);
+    else this.forwardChunk(chunk, this.applied - appliedBefore);
     this.stopIfFailed();
   }
 
@@ -268,22 +278,42 @@ export class StreamApplier {
     this.stream.barriers.examine(buffer, start, end, this.startOffset + this.client.decoder.consumedBytes);
   };
 
+  /** Adds the last bytes of the decoder's input to the unapplied ones without a copy. Returns false if they lie in no shared buffer. */
+  private holdInput(length: number): boolean {
+    const { sharedInput: shared, endPosition: end } = this.client.decoder;
+    if (shared === null || length === 0) return false;
+    const last = this.unapplied.at(-1);
+    if (last?.shared === shared && last.end === end - length) last.end = end;
+    else this.unapplied.push({ shared: shared.hold(), start: end - length, end });
+    return true;
+  }
+
+  /** As {@link forward}, for a chunk that the decoder has copied the end of. That end may begin a large command. */
+  private forwardChunk(chunk: Buffer, bytes: number): void {
+    const { decoder } = this.client;
+    if (decoder.sharedInput === null) return this.forward(chunk, bytes);
+    const heldBytes = Math.min(chunk.length, decoder.unreturnedBytes);
+    this.forward(chunk.subarray(0, chunk.length - heldBytes), bytes);
+    this.holdInput(heldBytes);
+  }
+
   /** Appends the first `bytes` of the unapplied bytes to this server's own stream. `chunk` is the last piece of them. */
   private forward(chunk: Buffer, bytes: number): void {
     let remaining = bytes;
     while (remaining > 0 && this.unapplied.length > 0) {
       const oldest = this.unapplied[0];
+      const { shared } = oldest;
       const end = Math.min(oldest.end, oldest.start + remaining);
-      this.stream.appendRaw(oldest.block, oldest.start, end);
+      this.stream.appendRaw(shared.bytes, oldest.start, end, shared);
       remaining -= end - oldest.start;
       oldest.start = end;
       if (end < oldest.end) break;
       this.unapplied.shift();
-      freeBlock(oldest.block);
+      shared.release();
     }
     if (remaining > 0) this.stream.appendRaw(chunk, 0, remaining);
     if (remaining === chunk.length) return;
-    const block = allocateBlock(chunk.length - remaining);
-    this.unapplied.push({ block, start: 0, end: chunk.copy(block, 0, remaining) });
+    const shared = SharedBuffer.allocate(this.server.buffers, chunk.length - remaining);
+    this.unapplied.push({ shared, start: 0, end: chunk.copy(shared.bytes, 0, remaining) });
   }
 }

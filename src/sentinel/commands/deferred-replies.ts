@@ -68,7 +68,7 @@ export class DeferredReplies {
     }
     for (const piece of later) reply.append(piece);
     const bytes = Buffer.concat(ready);
-    if (bytes.length > 0) client.release([bytes], bytes.length);
+    if (bytes.length > 0) client.release([bytes], null, bytes.length);
     if (replies.length > 0) return;
     this.#queues.delete(client);
     queue.release();

@@ -119,9 +119,9 @@ testMutations([
         AppendLog,
         'append',
         (original) =>
-          function (this: AppendLog, databaseIndex, bytes, start, end) {
+          function (this: AppendLog, databaseIndex, bytes, start, end, shared) {
             if (!bytes.subarray(start, end).includes('\r\nZADD\r\n'))
-              original.call(this, databaseIndex, bytes, start, end);
+              original.call(this, databaseIndex, bytes, start, end, shared);
           },
       ),
     plan: (seed) =>
@@ -140,7 +140,7 @@ testMutations([
           (original) =>
             function (this: CommandBuffer, databaseIndex, bytes, start = 0, end = bytes.length) {
               lengths.set(this, end - start);
-              original.call(this, databaseIndex, bytes, start, end);
+              original.call(this, databaseIndex, bytes, start, end, shared);
             },
         ),
         patch(

@@ -8,7 +8,7 @@
  * An accepted connection writes to its file descriptor while nothing is buffered. That takes no request object and no
  * callback. The socket gets only the bytes that the kernel does not accept at once.
  */
-import { writeSync } from 'node:fs';
+import { writeSync, writevSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
@@ -16,6 +16,7 @@ import { readToTheEnd } from './read-to-the-end-socket.js';
 import type { SocketLookUp } from './socket-look-up.js';
 import { socketName } from './socket-path.js';
 import { turnEnds } from './turn-ends.js';
+import { mayGather, unwrittenOf } from './gathered-writes.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 export const HAS_SYSTEM_DESCRIPTORS =
@@ -231,10 +232,25 @@ export class NodeConnection implements Connection {
     try {
       return writeSync(this.directDescriptor, bytes, start, length);
     } catch (error) {
-      // The socket gets these bytes next. If the connection is broken, the socket reports that to the owner.
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
-      return 0;
+      return this.directWriteFailed(error);
     }
+  }
+
+  writev(buffers: readonly Buffer[]): void {
+    let written = 0;
+    try {
+      if (this.directDescriptor >= 0 && !this.awaitingDrain && !this.finished && mayGather(buffers))
+        written = writevSync(this.directDescriptor, buffers);
+    } catch (error) {
+      this.directWriteFailed(error);
+    }
+    for (const bytes of unwrittenOf(buffers, written)) this.write(bytes);
+  }
+
+  /** The socket gets the bytes next. If the connection is broken, the socket reports that to the owner. */
+  private directWriteFailed(error: unknown): 0 {
+    if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
+    return 0;
   }
 
   readInLargeChunks(): void {

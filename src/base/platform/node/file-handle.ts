@@ -2,9 +2,10 @@
  * An open file. Node runs file operations on a thread pool in any order. This class starts each operation when the
  * previous one has finished, so that appends, syncs and truncations of a file stay in order.
  */
-import { close, fsync, ftruncate, read, truncate, write, writeSync, writev } from 'node:fs';
+import { close, fsync, ftruncate, read, truncate, write, writeSync, writev, writevSync } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
 import { turnEnds } from './turn-ends.js';
+import { mayGather, unwrittenOf } from './gathered-writes.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
@@ -65,6 +66,13 @@ export class NodeFileHandle implements FileHandle {
       written += byteCount;
       this.position += byteCount;
     }
+  }
+
+  writevSync(buffers: readonly Buffer[]): void {
+    const position = this.appends ? undefined : this.position;
+    const written = mayGather(buffers) ? writevSync(this.descriptor, buffers, position) : 0;
+    this.position += written;
+    for (const bytes of unwrittenOf(buffers, written)) this.writeSync(bytes);
   }
 
   read(

@@ -6,6 +6,7 @@
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
 import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
 import { spoilFreed, spoilNew, storeChecks } from './checks.js';
 import type { Regions } from './regions.js';
@@ -23,7 +24,7 @@ const MOVE_COST_BYTES = 8 * 1024;
 const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
 let keptBytes = 0;
 let frozenValues = 0;
-const sharedBlocks: Buffer[] = [];
+const sharedBlocks: (Buffer | SharedBuffer)[] = [];
 const postponedBlocks: Buffer[] = [];
 let isPostponing = false;
 const forgottenValues = new FinalizationRegistry<null>(endFrozen);
@@ -114,9 +115,11 @@ export function freePostponedBlocks(count: number): boolean {
 }
 
 /** As {@link freeBlock}, for a block that a frozen value may still read. */
-export function freeSharedBlock(block: Buffer): void {
-  if (frozenValues === 0) freeBlock(block);
-  else if (regions !== null || storeChecks.areOn) sharedBlocks.push(block);
+export function freeSharedBlock(block: Buffer | SharedBuffer): void {
+  if (frozenValues > 0) {
+    if (regions !== null || storeChecks.areOn) sharedBlocks.push(block);
+  } else if (block instanceof SharedBuffer) block.release();
+  else freeBlock(block);
 }
 
 export function hasFrozenValues(): boolean {
@@ -131,24 +134,33 @@ export function beginFrozen(value: object): void {
 
 export function endFrozen(value: object | null): void {
   if (value !== null && !forgottenValues.unregister(value)) return;
-  if (--frozenValues === 0) for (const block of sharedBlocks.splice(0)) freeBlock(block);
+  if (--frozenValues === 0) for (const block of sharedBlocks.splice(0)) freeSharedBlock(block);
 }
 
-/** The block to use from now on: a copy, if this one should leave its place. Frozen values can still read the old one. */
-export function relocateBlock(block: Buffer): Buffer {
+/** Whether a block should leave its place, so that the memory around it can be given back or joined. */
+export function isLeaving(block: Buffer): boolean {
+  return (
+    regions !== null && block.length > 0 && block.length <= LARGEST_CLASS_BYTES && regions.isLeaving(block)
+  );
+}
+
+/**
+ * The block to use from now on: a copy, if this one should leave its place. Frozen values can still read the old one.
+ * @param shared given if others hold the block too. The caller's hold ends with the move.
+ */
+export function relocateBlock(block: Buffer, shared: SharedBuffer | null = null): Buffer {
   const { length } = block;
-  if (regions === null || length === 0 || length > LARGEST_CLASS_BYTES || !regions.isLeaving(block))
-    return block;
+  if (regions === null || !isLeaving(block)) return block;
   if (blockCounts.movableBytes <= 0) {
     blockCounts.movableBytes = -1;
     return block;
   }
   const copy = regions.includes(block) ? regions.allocateInHole(length) : regions.allocate(length);
-  const moved = copy ?? (frozenValues === 0 ? regions.slide(block) : null);
+  const moved = copy ?? (frozenValues === 0 && shared === null ? regions.slide(block) : null);
   if (moved === null) return block;
   blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - MOVE_COST_BYTES);
   moved.set(block);
-  if (copy !== null) freeSharedBlock(block);
+  if (copy !== null) freeSharedBlock(shared ?? block);
   return moved;
 }
 

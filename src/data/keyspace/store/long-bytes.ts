@@ -1,5 +1,6 @@
 /** A string or a packed collection in a block of its own, because it is too long for a record or belongs to no key. */
 import { copyBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
 import {
   allocateBlock,
@@ -15,13 +16,35 @@ import { LargeValue } from './large-value.js';
 const SPARE_SHARE = 1 / 4;
 /** Shorter bytes belong to no key, and soon move into a record. They grow in few steps. */
 const SMALL_BYTES = 8 * 1024;
+/** A value stays in the buffer of its request if it fills this share. Blocks are rounded up by as much as a sixteenth anyway. */
+const MIN_ADOPTED_SHARE = 7 / 8;
 
 export class LongBytes extends LargeValue {
   block = NO_BYTES;
+  /** The position of the bytes in the block. */
+  start = 0;
   length = 0;
   count = 0;
+  /** Set once others may hold the block. It is copied before a change while they do. */
+  private shared: SharedBuffer | null = null;
   /** A frozen value reads the block, so it is copied before a change. */
-  private isShared = false;
+  private isFrozen = false;
+
+  /** Holds a range of a block instead of copying it. Null if that would waste memory. */
+  static adopt(shared: SharedBuffer, start: number, length: number): LongBytes | null {
+    if (length < shared.bytes.length * MIN_ADOPTED_SHARE) return null;
+    const long = new LongBytes();
+    long.shared = shared.hold();
+    long.block = shared.bytes;
+    long.start = start;
+    long.length = length;
+    return long;
+  }
+
+  /** Lets others hold the present bytes. */
+  share(): SharedBuffer {
+    return (this.shared ??= new SharedBuffer(this.block, freeBlock));
+  }
 
   get size(): number {
     return this.count;
@@ -34,7 +57,7 @@ export class LongBytes extends LargeValue {
   /** Makes the block writable and gives it another length. The first `keptBytes` stay. Nothing changes if the allocation fails. */
   resize(length: number, keptBytes: number): void {
     const old = this.block;
-    const roomBytes = old.length;
+    const roomBytes = old.length - this.start;
     if (this.keepsBlock(length, keptBytes)) {
       this.length = length;
       return;
@@ -44,7 +67,7 @@ export class LongBytes extends LargeValue {
     const block = allocateBlock(
       Math.min(Math.max(length, length > roomBytes && keptBytes > 0 ? grownBytes : 0), LONGEST_BUFFER_BYTES),
     );
-    copyBytes(old, 0, block, 0, keptBytes);
+    copyBytes(old, this.start, block, 0, keptBytes);
     this.free();
     this.block = block;
     this.length = length;
@@ -52,36 +75,47 @@ export class LongBytes extends LargeValue {
 
   /** Whether {@link resize} needs no new block. */
   keepsBlock(length: number, keptBytes: number): boolean {
-    const roomBytes = this.block.length;
+    if (this.isHeldByOthers) return false;
+    const roomBytes = this.block.length - this.start;
     const isRoomy = roomBytes - length > (keptBytes === 0 ? length * SPARE_SHARE : length * 1.25) + 512;
-    return length <= roomBytes && !isRoomy && !(this.isShared && hasFrozenValues());
+    return length <= roomBytes && !isRoomy && !(this.isFrozen && hasFrozenValues());
   }
 
   copy(): LongBytes {
     const copy = new LongBytes();
     copy.resize(this.length, 0);
     copy.count = this.count;
-    copyBytes(this.block, 0, copy.block, 0, this.length);
+    copyBytes(this.block, this.start, copy.block, 0, this.length);
     return copy;
   }
 
   freeze(): LongBytes {
     const frozen = new LongBytes();
     frozen.block = this.block;
+    frozen.start = this.start;
     frozen.length = this.length;
     frozen.count = this.count;
-    this.isShared = true;
+    this.isFrozen = true;
     return frozen;
   }
 
   relocate(): void {
-    this.block = relocateBlock(this.block);
+    const block = relocateBlock(this.block, this.isHeldByOthers ? this.shared : null);
+    if (block !== this.block) this.shared = null;
+    this.block = block;
   }
 
   free(): void {
-    if (this.isShared) freeSharedBlock(this.block);
+    if (this.isFrozen) freeSharedBlock(this.shared ?? this.block);
+    else if (this.shared !== null) this.shared.release();
     else freeBlock(this.block);
     this.block = NO_BYTES;
-    this.isShared = false;
+    this.start = 0;
+    this.shared = null;
+    this.isFrozen = false;
+  }
+
+  private get isHeldByOthers(): boolean {
+    return this.shared !== null && !this.shared.isExclusive;
   }
 }

@@ -1,4 +1,5 @@
 /** The string type, which bitmaps and HyperLogLogs use too. The value's bytes are the string; an integer is its digits. */
+import { LONGEST_INLINE_BYTES } from '../../keyspace/store/records.js';
 import type { Value } from '../../keyspace/value.js';
 import { copyBytes, writeLatin1 } from '../../../base/resp/byte-ranges.js';
 import { integerIn, integerLength, LONGEST_INTEGER, writeInteger } from '../../../base/resp/number-bytes.js';
@@ -29,8 +30,11 @@ export function int64Of(value: Value): bigint | null {
   return value.length > LONGEST_INTEGER ? null : parseInt64(textOf(value));
 }
 
-export function writeString(reply: ReplySink, { bytes, start, length }: Value): void {
-  reply.bulkBuffer(bytes, start, start + length);
+export function writeString(reply: ReplySink, value: Value): void {
+  const { bytes, start, length } = value;
+  const shared = length > LONGEST_INLINE_BYTES && length >= reply.minSharedBytes ? value.share() : null;
+  if (shared === null) reply.bulkBuffer(bytes, start, start + length);
+  else reply.bulkShared(shared, start, start + length);
 }
 
 export function setText(value: Value, text: string, variant = StringVariant.AsGiven): void {

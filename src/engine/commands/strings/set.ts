@@ -147,8 +147,11 @@ function setKeyFlags(request: Request): readonly KeySpecFlag[] {
 /** Stores an argument in a key that is ready for a write. A time in the past is stored too, and the key then expires. */
 function store(entry: Entry, request: Request, index: number, expiresAtMs: number | null): void {
   const length = request.lengthOf(index);
-  entry.resetExpiring(TypeCode.String, length, expiresAtMs);
-  copyBytes(request.buffer, request.startOf(index), entry.bytes, entry.start, length);
+  const start = request.startOf(index);
+  if (request.shared === null || !entry.adoptString(request.shared, start, length, expiresAtMs)) {
+    entry.resetExpiring(TypeCode.String, length, expiresAtMs);
+    copyBytes(request.buffer, start, entry.bytes, entry.start, length);
+  }
   entry.changed(SET);
 }
 

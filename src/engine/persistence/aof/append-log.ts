@@ -17,6 +17,7 @@
  */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
+import type { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
@@ -178,11 +179,17 @@ export class AppendLog implements PropagationSink {
     return this.server.config.values.appendfsync;
   }
 
-  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void {
+  append(
+    databaseIndex: number,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    shared: SharedBuffer | null,
+  ): void {
     const { server, buffer } = this;
     const lengthBefore = buffer.length;
     if (server.config.values['aof-timestamp-enabled']) buffer.addTimestamp(Math.floor(server.nowMs / 1000));
-    buffer.add(databaseIndex, bytes, start, end);
+    buffer.add(databaseIndex, bytes, start, end, shared);
     server.logPosition += buffer.length - lengthBefore;
     this.lastCommandPosition = server.logPosition;
     if (lengthBefore === 0) server.scheduleTurnEnd();
@@ -308,7 +315,7 @@ export class AppendLog implements PropagationSink {
     if (server.config.values['aof-checksum']) this.seal();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
     try {
-      this.handle.writeSync(buffer.bytes, buffer.length);
+      buffer.writeTo(this.handle);
     } catch (error) {
       this.writeFailed(error);
       return false;
@@ -340,7 +347,7 @@ export class AppendLog implements PropagationSink {
       const isAdvance = continues(position, buffer.lastMark);
       buffer.mark(
         position,
-        backlog.annotate(position, buffer, this.fileBytes + buffer.sectionStart, isAdvance),
+        backlog.annotate(position, buffer, this.sizeBytes - buffer.sectionBytes, isAdvance),
       );
       backlog.onMarked(this.sizeBytes);
     }

@@ -2,13 +2,16 @@
  * Collects commands in the form that they have in the append-only file: with SELECT where the database changes, with
  * timestamps if they are configured, and with marks of the position in the replication stream.
  */
+import type { FileHandle } from '../../../base/platform/platform.js';
+import { writeAllSync } from '../../../base/platform/write-all.js';
 import { allocateBytes, copyBytes } from '../../../base/resp/byte-ranges.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
+import type { HeldRange, SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import type { LogSection } from './log-backlog.js';
+import type { ByteRun, LogSection } from './log-backlog.js';
 import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
 import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
@@ -17,12 +20,23 @@ const LARGEST_KEPT_BYTES = 1024 * 1024;
 /** Under heavy writes the buffer fills during each fsync, so a large one outlasts the second between two of them. */
 const MOST_IDLE_CHECKS = 15;
 
+/** A large command that stays in its buffer until it is written. */
+interface HeldCommand extends HeldRange {
+  /** It precedes the buffer's own byte at this position. */
+  readonly at: number;
+}
+
 export class CommandBuffer implements LogSection {
   bytes = allocateBytes(INITIAL_BYTES);
   sectionStart = 0;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = INITIAL_BYTES;
   private used = 0;
+  private held: HeldCommand[] = [];
+  private heldBytes = 0;
+  /** The held commands before the section, and their size. */
+  private heldBeforeSection = 0;
+  private heldBytesBeforeSection = 0;
   private idleChecks = 0;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
@@ -36,6 +50,7 @@ export class CommandBuffer implements LogSection {
   /** The checksum of the present file up to `checkedBytes` of the buffer. */
   private checksum: number;
   private checkedBytes = 0;
+  private checkedHeld = 0;
 
   constructor({ isMarked, checksum }: LogEnd) {
     this.namesPosition = isMarked;
@@ -43,7 +58,19 @@ export class CommandBuffer implements LogSection {
   }
 
   get length(): number {
-    return this.used;
+    return this.used + this.heldBytes;
+  }
+
+  get sectionBytes(): number {
+    return this.length - this.sectionStart - this.heldBytesBeforeSection;
+  }
+
+  get isSectionContiguous(): boolean {
+    return this.heldBytes === this.heldBytesBeforeSection;
+  }
+
+  sectionRuns(): ByteRun[] {
+    return this.runsFrom(this.sectionStart, this.heldBeforeSection);
   }
 
   get sectionChecksum(): number {
@@ -51,9 +78,20 @@ export class CommandBuffer implements LogSection {
   }
 
   /** @param databaseIndex -1 for MULTI and EXEC, which need no SELECT */
-  add(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
+  add(
+    databaseIndex: number,
+    bytes: Buffer,
+    start = 0,
+    end = bytes.length,
+    shared: SharedBuffer | null = null,
+  ): void {
     if (databaseIndex >= 0 && databaseIndex !== this.selected) this.select(databaseIndex);
-    this.addBytes(bytes, start, end);
+    if (shared === null || !shared.isWorthHolding(end - start)) {
+      this.addBytes(bytes, start, end);
+    } else {
+      this.held.push({ shared: shared.hold(), start, end, at: this.used });
+      this.heldBytes += end - start;
+    }
     this.endsWithMark = this.isSealed = false;
   }
 
@@ -84,6 +122,8 @@ export class CommandBuffer implements LogSection {
     this.reserve(LONGEST_MARK_BYTES);
     this.used = writeMark(this.bytes, this.used, position, this.lastMark, this.checksum);
     this.sectionStart = this.used;
+    this.heldBeforeSection = this.held.length;
+    this.heldBytesBeforeSection = this.heldBytes;
     this.lastMark = position;
     this.namesPosition = position !== null;
     this.endsWithMark = true;
@@ -111,12 +151,25 @@ export class CommandBuffer implements LogSection {
     this.endsWithMark = false;
   }
 
+  /** @throws as {@link FileHandle.writeSync} */
+  writeTo(file: FileHandle): void {
+    if (this.heldBytes === 0) return file.writeSync(this.bytes, this.used);
+    writeAllSync(
+      file,
+      this.runsFrom(0, 0).map(({ bytes, start, end }) => bytes.subarray(start, end)),
+    );
+  }
+
   clear(): void {
     if (this.used > this.capacity / 8) this.idleChecks = 0;
     this.updateChecksum();
     this.used = 0;
     this.sectionStart = 0;
     this.checkedBytes = 0;
+    if (this.heldBytes === 0) return;
+    for (const { shared } of this.held) shared.release();
+    this.held = [];
+    this.heldBytes = this.heldBeforeSection = this.heldBytesBeforeSection = this.checkedHeld = 0;
   }
 
   /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
@@ -126,8 +179,28 @@ export class CommandBuffer implements LogSection {
   }
 
   private updateChecksum(): void {
-    this.checksum = extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.used);
+    if (this.checkedHeld === this.held.length) {
+      this.checksum = extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.used);
+    } else {
+      for (const { bytes, start, end } of this.runsFrom(this.checkedBytes, this.checkedHeld))
+        this.checksum = extendChecksum(this.checksum, bytes, start, end);
+      this.checkedHeld = this.held.length;
+    }
     this.checkedBytes = this.used;
+  }
+
+  /** The content in its order, from a position of the own bytes and from a held command on. No run is empty. */
+  private runsFrom(position: number, firstHeld: number): ByteRun[] {
+    const { bytes, used } = this;
+    const runs: ByteRun[] = [];
+    let from = position;
+    for (const { shared, start, end, at } of this.held.slice(firstHeld)) {
+      if (at > from) runs.push({ bytes, start: from, end: at });
+      runs.push({ bytes: shared.bytes, start, end });
+      from = at;
+    }
+    if (used > from) runs.push({ bytes, start: from, end: used });
+    return runs;
   }
 
   private addLine(line: string): void {

@@ -2,12 +2,21 @@
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { BacklogIndex } from './backlog-index.js';
 
+export interface ByteRun {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
+
 /** The unwritten bytes of a log since its last mark. */
 export interface LogSection {
+  readonly sectionBytes: number;
+  /** The section is this range, unless it has large commands, which lie in other buffers. */
   readonly bytes: Buffer;
   readonly sectionStart: number;
-  /** The position in `bytes` after the section. */
-  readonly length: number;
+  readonly isSectionContiguous: boolean;
+  /** The section in pieces, each of whole commands and lines. */
+  sectionRuns(): ByteRun[];
   /** The checksum of the file before the section. */
   readonly sectionChecksum: number;
 }

@@ -5,12 +5,12 @@
  * The client decodes its input. The dispatcher executes commands, and the server decides when output is written
  * (`Server.scheduleFlush`).
  */
-import { allocateBlock, freeBlock } from '../../../data/keyspace/store/blocks.js';
 import type { Database } from '../../../data/keyspace/database.js';
 import type { Connection, ConnectionHandler } from '../../../base/platform/platform.js';
 import { OutputBuffer } from '../../../base/resp/output-buffer.js';
 import { Decoded, RequestDecoder } from '../../../base/resp/request-decoder.js';
 import { NO_REQUEST, type Request } from '../../../base/resp/request.js';
+import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { User } from '../acl/user.js';
 import type { BlockedState } from '../keys/blocking.js';
@@ -44,11 +44,9 @@ export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
 /** Stands for a secret argument in MONITOR and in the logs of commands. */
 export const REDACTED = '(redacted)';
 
-const BLOCKS = { allocate: allocateBlock, free: freeBlock };
-
 export class Client implements ConnectionHandler {
   readonly reply: OutputBuffer;
-  readonly decoder = new RequestDecoder(BLOCKS);
+  readonly decoder: RequestDecoder;
   database: Database;
   user: User;
   authenticated: boolean;
@@ -202,6 +200,7 @@ export class Client implements ConnectionHandler {
     reply: OutputBuffer = new OutputBuffer(server.chunkPool),
   ) {
     this.reply = reply;
+    this.decoder = new RequestDecoder(server.buffers);
     this.statistics = server.statistics;
     this.database = server.keyspace.databases[0];
     this.user = server.acl.defaultUser;
@@ -292,6 +291,13 @@ export class Client implements ConnectionHandler {
   }
 
   onData(chunk: Buffer): void {
+    const { fittingBytes } = this.decoder;
+    if (chunk.length <= fittingBytes) return this.receive(chunk);
+    this.receive(chunk.subarray(0, fittingBytes));
+    this.receive(chunk.subarray(fittingBytes));
+  }
+
+  private receive(chunk: Buffer): void {
     if (this.closed) return;
     this.totalBytesIn += chunk.length;
     this.statistics.totalNetInputBytes += chunk.length;
@@ -339,6 +345,7 @@ export class Client implements ConnectionHandler {
   }
 
   onDrain(): void {
+    if (this.connection?.bufferedBytes === 0) this.reply.releaseSent();
     this.server.clients.outputShrank(this);
     if (this.reply.pendingBytes > 0) this.scheduleFlush();
     else this.endIfDone();
@@ -367,6 +374,7 @@ export class Client implements ConnectionHandler {
   }
 
   onClose(): void {
+    this.reply.releaseSent();
     // A proxy whose link has broken decides itself which commands run again.
     const isBrokenLink = (this.proxiedAddress !== null || this.session !== null) && !this.hasInputEnded;
     if (this.waitList === null || isBrokenLink) this.close();
@@ -519,12 +527,12 @@ export class Client implements ConnectionHandler {
   }
 
   /** Writes output that was taken from the reply buffer and counted in {@link heldBytes}. */
-  release(pieces: readonly Buffer[], bytes: number): void {
+  release(pieces: readonly Buffer[], holds: SharedBuffer[] | null, bytes: number): void {
     const { connection } = this;
-    if (connection === null || this.closed) return;
+    if (connection === null || this.closed) return releaseAll(holds ?? []);
     this.heldBytes -= bytes;
     this.countOutput(bytes);
-    for (const piece of pieces) connection.write(piece);
+    this.reply.send(connection, pieces, holds);
     this.server.clients.outputShrank(this);
     if (connection.bufferedBytes === 0) this.endIfDone();
   }

@@ -8,6 +8,7 @@
  */
 import { Deque } from '../../../data/keyspace/store/deque.js';
 import type { Request } from '../../../base/resp/request.js';
+import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import type { Command } from '../dispatch/command.js';
 import type { Client } from './client.js';
 
@@ -37,6 +38,8 @@ const LOG_ALONE = -1;
 interface Held {
   readonly client: Client;
   pieces: readonly Buffer[];
+  /** The shared buffers among the pieces. */
+  readonly holds: SharedBuffer[] | null;
   bytes: number;
   /** In bytes of the append-only log. */
   readonly position: number;
@@ -134,6 +137,7 @@ export class HeldReplies {
     if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;
     this.queue.pushBack({
       client,
+      holds: client.reply.takeHolds(),
       pieces: client.reply.take(),
       bytes,
       position: this.required,
@@ -144,7 +148,11 @@ export class HeldReplies {
 
   /** Closes the connections of the clients whose replies have waited since this time or longer, with an error. */
   drop(errorText: string, sinceMs = Infinity): void {
-    while (this.oldestMs <= sinceMs && !this.isEmpty) this.takeFirst().client.closeWithError(errorText);
+    while (this.oldestMs <= sinceMs && !this.isEmpty) {
+      const { client, holds } = this.takeFirst();
+      if (holds !== null) releaseAll(holds);
+      client.closeWithError(errorText);
+    }
   }
 
   /** These replies waited for the log alone, which has no time limit. */
@@ -179,7 +187,7 @@ export class HeldReplies {
     const { queue, replicas } = this;
     while (queue.length > 0 && this.isReady(queue.at(0))) {
       const held = this.takeFirst();
-      held.client.release(held.pieces, held.bytes);
+      held.client.release(held.pieces, held.holds, held.bytes);
     }
     this.isHolding = this.awaitsLog || replicas !== null;
   }

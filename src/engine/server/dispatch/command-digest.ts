@@ -7,7 +7,7 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 
-const END_BYTES = 256;
+export const END_BYTES = 256;
 const SCRIPT_DIGITS = 10;
 const MULTIPLIER = 0x9e3779b1 | 0;
 
@@ -62,10 +62,17 @@ export function withScript(digest: number, sha: string): number {
   return mixText(digest, sha, SCRIPT_DIGITS);
 }
 
-export function mixBytes(digest: number, bytes: Buffer, start: number, end: number): number {
+/** @param length includes any bytes that are left out between the two ends */
+export function mixBytes(
+  digest: number,
+  bytes: Buffer,
+  start: number,
+  end: number,
+  length = end - start,
+): number {
   const headEnd = Math.min(end, start + END_BYTES);
   const view = viewOf(bytes);
-  const head = mixRange(mix(digest, end - start), view, start, headEnd);
+  const head = mixRange(mix(digest, length), view, start, headEnd);
   return headEnd === end ? head : mixRange(head, view, Math.max(headEnd, end - END_BYTES), end);
 }
 

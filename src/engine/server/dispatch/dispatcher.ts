@@ -320,9 +320,7 @@ export class Dispatcher {
         this.runTracked(client, command, request);
       else command.handler!(client, request);
       if (keyspace.dirty !== dirtyBefore && !this.replaced && propagation.isActive && client.propagates) {
-        const isPropagated = command.isWrite || command.mayReplicate;
-        if (isPropagated && client.isScript) propagation.addRequest(client.database.index, request);
-        else if (isPropagated) propagation.addInput(client.database.index, request);
+        if (command.isWrite || command.mayReplicate) propagation.addRequest(client.database.index, request);
       }
     } catch (error) {
       if (!client.isTrusted) settleInterruptedWrite(client, command, request, error);

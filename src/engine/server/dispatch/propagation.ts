@@ -7,10 +7,10 @@
  *
  * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
  */
-import { NO_BYTES, withView } from '../../../base/resp/byte-ranges.js';
+import { withView } from '../../../base/resp/byte-ranges.js';
 import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
-import { LARGEST_CLASS_BYTES } from '../../../data/keyspace/store/block-sizes.js';
+import { UNSHARED_BUFFERS, type HeldRange, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 
 /** The two destinations of propagated commands. */
 export type Destination = 'log' | 'replicas';
@@ -24,8 +24,8 @@ export const NO_DATABASE = -1;
 /** Receives encoded commands in order. */
 export interface PropagationSink {
   readonly destination: Destination;
-  /** Gets one command in RESP. Its bytes are valid during the call. */
-  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void;
+  /** Gets one command in RESP. Its bytes are valid during the call, and afterwards if the sink holds `shared`, which is their buffer. */
+  append(databaseIndex: number, bytes: Buffer, start: number, end: number, shared: SharedBuffer | null): void;
 }
 
 export interface PropagationObserver {
@@ -54,7 +54,7 @@ export class Propagation {
   /** Clients of a shared link have left the unit open for the short writes of the next ones. */
   isShared = false;
   private sinks: PropagationSink[] = [];
-  private readonly writer = new CommandWriter(LARGEST_KEPT_BYTES);
+  private readonly writer: CommandWriter;
   /** The commands of the unit. */
   private count = 0;
   private starts: number[] = [];
@@ -62,9 +62,13 @@ export class Propagation {
   private audiences: Audience[] = [];
   /** Replicas must get the unit whole or not at all. */
   private isBound = false;
-  /** A command that stays in the buffer of its request, and its index in the unit. */
-  private borrowed = NO_BYTES;
-  private borrowedIndex = -1;
+  /** The commands that stay in the buffers of their requests, by their index. They have no bytes in the writer. */
+  private readonly held = new Map<number, HeldRange>();
+  private heldBytes = 0;
+
+  constructor(memory = UNSHARED_BUFFERS) {
+    this.writer = new CommandWriter(LARGEST_KEPT_BYTES, memory);
+  }
 
   addSink(sink: PropagationSink): void {
     this.sinks = [...this.sinks, sink];
@@ -89,7 +93,7 @@ export class Propagation {
   }
 
   get sizeBytes(): number {
-    return this.borrowedIndex < 0 ? this.writer.length : this.writer.length + this.borrowed.length;
+    return this.writer.length + this.heldBytes;
   }
 
   /** True if no command was added since the last unit ended. */
@@ -111,21 +115,13 @@ export class Propagation {
   }
 
   /** As {@link begin}, for a command that is propagated as it was sent. */
-  addRequest(databaseIndex: number, { buffer, start, end }: Request, widest: Audience = 'all'): void {
-    if (this.next(databaseIndex, widest)) this.writer.raw(buffer, start, end);
-  }
-
-  /**
-   * As {@link addRequest}, for a request in a client's input or transaction. The first huge one of a unit is not copied, because neither
-   * reuses a buffer of that size.
-   */
-  addInput(databaseIndex: number, { buffer, start, end }: Request): void {
-    if (!this.next(databaseIndex)) return;
-    if (end - start <= LARGEST_CLASS_BYTES || this.borrowedIndex >= 0) {
+  addRequest(databaseIndex: number, { buffer, start, end, shared }: Request, widest: Audience = 'all'): void {
+    if (!this.next(databaseIndex, widest)) return;
+    if (shared === null) {
       this.writer.raw(buffer, start, end);
     } else {
-      this.borrowed = withView(buffer.subarray(start, end));
-      this.borrowedIndex = this.count - 1;
+      this.held.set(this.count - 1, { shared: shared.hold(), start, end });
+      this.heldBytes += end - start;
     }
   }
 
@@ -162,7 +158,7 @@ export class Propagation {
     if (length >= this.count) return;
     this.writer.length = this.starts[length];
     this.count = length;
-    if (this.borrowedIndex >= length) this.dropBorrowed();
+    this.releaseFrom(length);
   }
 
   /** Takes back the last command if an exception has kept its writer from completing it. */
@@ -170,7 +166,7 @@ export class Propagation {
     const { count, writer } = this;
     if (
       count > 0 &&
-      count - 1 !== this.borrowedIndex &&
+      !this.held.has(count - 1) &&
       !new Request().locate(writer.buffer, this.starts[count - 1], writer.length)
     )
       this.truncate(count - 1);
@@ -186,12 +182,20 @@ export class Propagation {
     this.count = 0;
     this.isBound = false;
     this.writer.clear();
-    if (this.borrowedIndex >= 0) this.dropBorrowed();
+    if (this.heldBytes > 0) this.releaseFrom(0);
   }
 
-  private dropBorrowed(): void {
-    this.borrowed = NO_BYTES;
-    this.borrowedIndex = -1;
+  private releaseFrom(first: number): void {
+    for (const [index, { shared, start, end }] of this.held) {
+      if (index < first) continue;
+      this.held.delete(index);
+      this.heldBytes -= end - start;
+      shared.release();
+    }
+  }
+
+  private heldAt(index: number): HeldRange | undefined {
+    return this.heldBytes === 0 ? undefined : this.held.get(index);
   }
 
   private next(databaseIndex: number, widest: Audience = 'all'): boolean {
@@ -207,24 +211,27 @@ export class Propagation {
 
   private show(observer: PropagationObserver): void {
     for (let i = 0; i < this.count; i++) {
-      if (i === this.borrowedIndex) observer.onPropagated(this.borrowed, 0, this.borrowed.length);
+      const held = this.heldAt(i);
+      if (held !== undefined) observer.onPropagated(held.shared.bytes, held.start, held.end);
       else observer.onPropagated(this.writer.buffer, this.starts[i], this.starts[i + 1]);
     }
   }
 
   private send(sink: PropagationSink, count: number, separate: boolean): void {
-    const { starts, audiences } = this;
+    const { starts, audiences, writer } = this;
     let sent = 0;
     for (let i = 0; i < count && sent < 2; i++) if (includes(audiences[i], sink)) sent++;
     const isWrapped = sent > 1 && (!separate || (this.isBound && sink.destination === 'replicas'));
-    if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length);
+    if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length, null);
     for (let i = 0; i < count; i++) {
       if (!includes(audiences[i], sink)) continue;
-      if (i === this.borrowedIndex)
-        sink.append(this.databaseIndexes[i], this.borrowed, 0, this.borrowed.length);
-      else sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
+      const held = this.heldAt(i);
+      const databaseIndex = this.databaseIndexes[i];
+      if (held !== undefined)
+        sink.append(databaseIndex, held.shared.bytes, held.start, held.end, held.shared);
+      else sink.append(databaseIndex, writer.buffer, starts[i], starts[i + 1], writer.shared);
     }
-    if (isWrapped) sink.append(NO_DATABASE, EXEC, 0, EXEC.length);
+    if (isWrapped) sink.append(NO_DATABASE, EXEC, 0, EXEC.length, null);
   }
 }
 

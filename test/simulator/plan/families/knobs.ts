@@ -12,6 +12,7 @@ const RANGES: Readonly<Record<KnobName, readonly [least: number, most: number]>>
   proxyGuaranteedBytes: [4 * KIB, 5 * KIB],
   'session-max-reply-bytes': [4 * KIB, 32 * KIB],
 
+  sharedBufferBytes: [64, 8 * KIB],
   proxyTotalBytes: [8 * KIB, 256 * KIB],
   proxyLastQueuePosition: [1, 16 * KIB],
   proxyUnconfirmedBytes: [1, KIB],

@@ -424,6 +424,7 @@ test('a command of many arguments moves to few buffers, each at most twice as lo
   const sizes: number[] = [];
   let receivedBytes = 0;
   const decoder = new RequestDecoder({
+    minSharedBytes: 64 * 1024,
     allocate(sizeBytes) {
       expect(sizeBytes).toBeLessThanOrEqual(2 * receivedBytes);
       sizes.push(sizeBytes);

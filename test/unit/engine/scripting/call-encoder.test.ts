@@ -2,15 +2,19 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
+import { UNSHARED_BUFFERS } from '../../../../src/base/resp/shared-buffer.js';
 import { CallEncoder, mostCallBytes } from '../../../../src/engine/scripting/call-encoder.js';
 import { argumentBytes } from '../../../../src/engine/scripting/result-writer.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';
 
 const newEncoder = (): CallEncoder =>
-  new CallEncoder({
-    findRequested: (request) =>
-      request.is(0, 'unknown') ? undefined : ({ name: request.text(0) } as Command),
-  });
+  new CallEncoder(
+    {
+      findRequested: (request) =>
+        request.is(0, 'unknown') ? undefined : ({ name: request.text(0) } as Command),
+    },
+    { ...UNSHARED_BUFFERS, minSharedBytes: 64 * 1024 },
+  );
 
 function check(encoder: CallEncoder, values: (string | number)[], site = 0): void {
   const stack = [true, ...values, true];

@@ -14,7 +14,10 @@ function roundTrip(log: Buffer, stream: Buffer): { edits: string[]; rebuilt: Buf
   const backlog = new Backlog(0, START);
   const cursor = backlog.open(toOffset(1));
   backlog.append(stream);
-  const lines = new EditWriter().write(log, 0, log.length, cursor, stream.length).split('\r\n').slice(0, -1);
+  const lines = new EditWriter()
+    .write([{ bytes: log, start: 0, end: log.length }], cursor, stream.length)
+    .split('\r\n')
+    .slice(0, -1);
   const edits = lines.map((line) => line.slice('#STREAM:'.length));
   const rebuilt = Buffer.alloc(stream.length);
   expect(lines.every(({ length }) => length < 1020)).toBe(true);
