@@ -300,6 +300,21 @@ export class BacklogCursor implements StreamCursor {
     return bytes;
   }
 
+  /** Views of the next blocks, until they have at least so many bytes. They are valid until the backlog or the cursor changes. */
+  peekBlocks(minBytes: number): Buffer[] {
+    const views: Buffer[] = [];
+    let block: Block | null = this.block;
+    for (
+      let start = this.position, left = minBytes;
+      block !== null && left > 0;
+      block = block.next, start = 0
+    ) {
+      if (start < block.used) views.push(block.bytes.subarray(start, block.used));
+      left -= block.used - start;
+    }
+    return views;
+  }
+
   /** Passes bytes, which must be pending. */
   skip(count: number): void {
     let position = this.position + count;

@@ -84,6 +84,7 @@ export class TurnEndWork {
   readonly useProgress = (): void => {
     if (!this.hasProgress) return;
     this.hasProgress = false;
+    this.replication.batches.onProgress(this.replication.acknowledged.reachedOffset);
     this.replication.waiters.onProgress();
     this.replication.groupHandOver.onProgress();
     this.replication.failover.onProgress();

@@ -114,6 +114,8 @@ export interface Connection {
   tryWrite?(bytes: Buffer, length: number, start?: number): number;
   /** As {@link write} for each buffer, with fewer system calls. Callers use `writeAll` of write-all.ts. */
   writev?(buffers: readonly Buffer[]): void;
+  /** As {@link tryWrite}, for several buffers. */
+  tryWritev?(buffers: readonly Buffer[]): number;
   /** A virtual connection collects its output until the end of the turn. This sends it at once. */
   sendNow?(): void;
   /** Tells the server that the client behind a virtual connection has closed its side. Both directions stay open. */

@@ -10,11 +10,14 @@ import type { Connection, ConnectionHandler } from '../../base/platform/platform
 import type { Client } from '../../engine/server/clients/client.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
-import type { BacklogCursor, StreamCursor } from '../backlog.js';
+import { BacklogCursor, type StreamCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { START, type Offset } from '../identity.js';
 import { Channel, partHeader } from '../interleaving.js';
 import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
+
+/** The most of the stream in one call of the system. */
+const MAX_GATHERED_BYTES = 1024 * 1024;
 
 /** The options that a client sets with REPLCONF before it becomes a replica. */
 export class ReplconfOptions implements Announcements {
@@ -238,18 +241,36 @@ export class ReplicaSession implements ConnectionHandler {
   }
 
   private pumpStream(cursor: StreamCursor): void {
+    const { streamPieceBytes } = this.client.server.knobs;
     while (this.connection.bufferedBytes === 0 && !this.isStopped) {
-      const bytes = cursor.read(this.client.server.knobs.streamPieceBytes);
+      if (cursor.pendingBytes > streamPieceBytes && this.writeBlocks(cursor)) continue;
+      const bytes = cursor.read(streamPieceBytes);
       if (bytes === null) return;
       if (this.isInterleaving) this.write(partHeader(Channel.Stream, bytes.length));
       this.write(bytes);
     }
   }
 
+  /** Offers several blocks to the kernel in one call, which wakes the replica once. Returns false unless it takes them all. */
+  private writeBlocks(cursor: StreamCursor): boolean {
+    const { connection } = this;
+    if (connection.tryWritev === undefined || this.isInterleaving || !(cursor instanceof BacklogCursor))
+      return false;
+    const blocks = cursor.peekBlocks(MAX_GATHERED_BYTES);
+    const written = connection.tryWritev(blocks);
+    this.countOutput(written);
+    cursor.skip(written);
+    return written === blocks.reduce((sum, { length }) => sum + length, 0);
+  }
+
   private write(bytes: Buffer): void {
-    this.bytesSent += bytes.length;
-    this.client.server.statistics.totalNetReplicationOutputBytes += bytes.length;
+    this.countOutput(bytes.length);
     this.connection.write(bytes);
+  }
+
+  private countOutput(bytes: number): void {
+    this.bytesSent += bytes;
+    this.client.server.statistics.totalNetReplicationOutputBytes += bytes;
   }
 
   /** Releases the cursor and the sender. Called once, after the client was closed. */

@@ -5,6 +5,8 @@
  * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
  * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
  * The master still replies only when enough replicas have confirmed the write.
+ *
+ * A large write also reaches the spare replicas later, so that the others have the master's bandwidth until they have confirmed it.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
@@ -14,6 +16,8 @@ import type { Replicas } from './replicas.js';
 
 /** With fewer turns in a batch its timer costs as much as it saves. */
 const FEWEST_TURNS = 4;
+/** The replies to a large write go out before the spare replicas get it. */
+const AFTER_REPLIES_MS = 1;
 
 export class StreamBatches {
   /** Runs while the master is busy enough for batches. */
@@ -24,6 +28,10 @@ export class StreamBatches {
   /** The end of the stream at the last {@link feed}. */
   private fedOffset = 0;
   private isDue = false;
+  /** Runs while a large write has a head start. */
+  private headStart: Timer | null = null;
+  /** The end of that write; Infinity once it is confirmed. */
+  private headStartOffset = Infinity;
 
   constructor(
     private readonly server: Server,
@@ -36,9 +44,12 @@ export class StreamBatches {
     const { stream } = this;
     // WAIT, a lease and a change of the group need the answers to control commands.
     const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
+    const isLarge = stream.offset - this.fedOffset >= this.server.knobs.sharedBufferBytes;
     this.fedOffset = stream.offset;
     this.isDue = false;
     const mayWait = !isUrgent && this.replicas.hasSpare;
+    if (mayWait && isLarge && this.headStart === null) this.endHeadStartAfter(BATCH_MS, stream.offset);
+    if (mayWait && this.headStart !== null) return this.replicas.feed(Infinity);
     if (mayWait) this.countTurn();
     this.replicas.feed(
       mayWait && this.timer !== null && this.longestWaitMs <= lateReplyMs
@@ -47,9 +58,29 @@ export class StreamBatches {
     );
   }
 
+  /** Called when replicas have acknowledged. @param reachedOffset the offset that the quorum has confirmed */
+  onProgress(reachedOffset: number): void {
+    if (reachedOffset >= this.headStartOffset) this.endHeadStartAfter(AFTER_REPLIES_MS, Infinity);
+  }
+
   close(): void {
+    this.headStart?.cancel();
+    this.stopBatches();
+  }
+
+  private stopBatches(): void {
     this.timer?.cancel();
     this.timer = null;
+  }
+
+  private endHeadStartAfter(delayMs: number, offset: number): void {
+    this.headStart?.cancel();
+    this.headStartOffset = offset;
+    this.headStart = this.server.platform.timers.after(delayMs, () => {
+      this.headStart = null;
+      this.headStartOffset = Infinity;
+      this.feedSpares();
+    });
   }
 
   private get longestWaitMs(): number {
@@ -71,10 +102,14 @@ export class StreamBatches {
   }
 
   private readonly endInterval = (): void => {
-    if (this.turns < FEWEST_TURNS) this.close();
+    if (this.turns < FEWEST_TURNS) this.stopBatches();
     this.turns = 0;
+    if (this.headStart === null) this.feedSpares();
+  };
+
+  private feedSpares(): void {
     // Bytes of an unfinished turn must reach the log first.
     if (this.stream.offset === this.fedOffset) this.replicas.feed(0);
     else this.isDue = true;
-  };
+  }
 }

@@ -292,6 +292,8 @@ export class StreamApplier {
   private forwardChunk(chunk: Buffer, bytes: number): void {
     const { decoder } = this.client;
     if (decoder.sharedInput === null) return this.forward(chunk, bytes);
+    // More large commands will probably follow, and those that arrive in one read need no buffer.
+    this.client.connection?.readInLargeChunks?.();
     const heldBytes = Math.min(chunk.length, decoder.unreturnedBytes);
     this.forward(chunk.subarray(0, chunk.length - heldBytes), bytes);
     this.holdInput(heldBytes);

@@ -1,9 +1,11 @@
 /** The scanners of the proxy find the same boundaries however the bytes are cut, and the table of names agrees with the server. */
 import { describe, expect, it } from 'vitest';
+import type { TurnEnd } from '../../../src/base/platform/platform.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
 import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
+import { BufferPool } from '../../../src/proxy/framing/buffer-pool.js';
 import { ByteQueue } from '../../../src/proxy/framing/byte-queue.js';
 import { argumentsOf } from '../../../src/proxy/framing/command-scanner.js';
 import { ReplyScanner } from '../../../src/proxy/framing/reply-scanner.js';
@@ -34,16 +36,43 @@ it('a queue that is never empty keeps its commands apart beyond a gigabyte', () 
   }
 });
 
-it('a queue keeps a large buffer for the next value only while there is plenty of memory', () => {
-  const account = { usedBytes: 0, plentyBytes: 3e6 };
-  const queues = [new ByteQueue(account), new ByteQueue(account)];
-  for (const queue of queues) {
-    queue.append(Buffer.alloc(1e6), 0, 1e6);
-    queue.drop(1e6);
+describe('large buffers', () => {
+  function accountWith(plentyBytes: number) {
+    const turnEnds: TurnEnd[] = [];
+    const pool = new BufferPool({ endOfTurn: (callback) => turnEnds.push(callback) }, 65_536, plentyBytes);
+    const endTurn = (): void => turnEnds.splice(0).forEach((callback) => callback());
+    return { usedBytes: 0, plentyBytes, pool, endTurn };
   }
-  expect(queues.map(({ buffer }) => buffer.length > 0)).toEqual([true, false]);
-  queues[0].trim();
-  expect(account.usedBytes).toBe(0);
+
+  function bufferAfterUse(queue: ByteQueue): Buffer {
+    queue.append(Buffer.alloc(1e6), 0, 1e6);
+    const { buffer } = queue;
+    queue.drop(1e6);
+    return buffer;
+  }
+
+  it('serve another queue after the turn in which they were freed, until they have been idle for seconds', () => {
+    const account = accountWith(3e6);
+    const first = bufferAfterUse(new ByteQueue(account));
+    const second = bufferAfterUse(new ByteQueue(account));
+    expect([account.usedBytes, second === first]).toEqual([0, false]);
+    account.endTurn();
+    expect(bufferAfterUse(new ByteQueue(account)) === second).toBe(true);
+    // The pool had room for only one of the two.
+    expect(bufferAfterUse(new ByteQueue(account)) === first).toBe(false);
+    account.endTurn();
+    const last = bufferAfterUse(new ByteQueue(account));
+    account.endTurn();
+    for (let i = 0; i < 4; i++) account.pool.tick();
+    expect(bufferAfterUse(new ByteQueue(account)) === last).toBe(false);
+  });
+
+  it('are reserved for an announced length only while there is plenty of memory', () => {
+    const account = accountWith(3e6);
+    const queues = [new ByteQueue(account), new ByteQueue(account)];
+    for (const queue of queues) queue.expect(2e6);
+    expect(queues.map(({ buffer }) => buffer.length >= 2e6)).toEqual([true, false]);
+  });
 });
 
 describe('commands', () => {

@@ -237,14 +237,16 @@ export class NodeConnection implements Connection {
   }
 
   writev(buffers: readonly Buffer[]): void {
-    let written = 0;
+    for (const bytes of unwrittenOf(buffers, this.tryWritev(buffers))) this.write(bytes);
+  }
+
+  tryWritev(buffers: readonly Buffer[]): number {
+    if (this.directDescriptor < 0 || this.awaitingDrain || this.finished || !mayGather(buffers)) return 0;
     try {
-      if (this.directDescriptor >= 0 && !this.awaitingDrain && !this.finished && mayGather(buffers))
-        written = writevSync(this.directDescriptor, buffers);
+      return writevSync(this.directDescriptor, buffers);
     } catch (error) {
-      this.directWriteFailed(error);
+      return this.directWriteFailed(error);
     }
-    for (const bytes of unwrittenOf(buffers, written)) this.write(bytes);
   }
 
   /** The socket gets the bytes next. If the connection is broken, the socket reports that to the owner. */
@@ -255,7 +257,7 @@ export class NodeConnection implements Connection {
 
   readInLargeChunks(): void {
     const handle = (this.socket as unknown as SocketInternals)._handle;
-    if (this.directDescriptor < 0 || handle?.useUserBuffer === undefined) return;
+    if (this.directDescriptor < 0 || handle?.useUserBuffer === undefined || this.readBuffer.isLarge) return;
     this.readBuffer = this.readBuffer.large;
     handle.useUserBuffer(this.readBuffer.bytes);
   }

@@ -15,6 +15,10 @@ export class ReadBuffer {
     this.bytes = Buffer.allocUnsafeSlow(sizeBytes);
   }
 
+  get isLarge(): boolean {
+    return this.bytes.length === LARGE_READ_BUFFER_BYTES;
+  }
+
   /** The buffer of the connections that read in large chunks. */
   get large(): ReadBuffer {
     return (this.largeBuffer ??= new ReadBuffer(LARGE_READ_BUFFER_BYTES));

@@ -202,7 +202,7 @@ describe('large bulks', () => {
         expect(decoder.heldBytes).toBe(length);
         return decoder.spareBytes;
       });
-      expect(memories).toEqual([65_538, 65_538]);
+      expect(memories).toEqual([258, 258]);
     },
   );
 
