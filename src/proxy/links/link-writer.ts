@@ -59,7 +59,7 @@ export class LinkWriter {
     this.queue.skip();
   }
 
-  /** Sends the start of a command that is too large to keep. {@link sendUpTo} sends its end, and numbers it. */
+  /** Sends the start of a large command. {@link sendUpTo} sends its end, and numbers it. */
   sendPartial(): void {
     this.queue.sendPartial(this.output);
   }

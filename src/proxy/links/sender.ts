@@ -34,6 +34,8 @@ const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
 const PING = encodeCommand(['PING']);
 const MARKED_PING = encodeCommand(['PING', PROXY_PING]);
+/** Smaller parts of a command would cost more in system calls than they save. */
+const AHEAD_FACTOR = 2;
 
 /** Why the next EXEC must not run. */
 type Abort = 'watch lost' | 'failed' | 'not kept';
@@ -133,7 +135,7 @@ export class Sender {
     link.writer.flush();
   }
 
-  /** Sends what has arrived of a command that is too large to keep, unless the session lets it wait. */
+  /** Sends what has arrived of the last command, unless the session lets it wait. */
   sendPartial(): void {
     const { link, session } = this;
     const { queue } = this.conversation;
@@ -143,12 +145,23 @@ export class Sender {
     link.writer.flush();
   }
 
+  /** Sends what has arrived of a large write, so that the two transfers overlap. The server does nothing before its end, and the bytes are kept. */
+  sendAhead(): void {
+    const { queue, context } = this.conversation;
+    if (queue.sent < queue.tail || queue.unsentPartialBytes < AHEAD_FACTOR * context.knobs.sharedBufferBytes)
+      return;
+    const isPlainWrite =
+      queue.partialKind === Kind.Write && !queue.hasSettled && queue.protocolError === null;
+    if (isPlainWrite && this.session.isAttached && this.canSendPartial && this.link.bufferedBytes === 0)
+      this.sendPartial();
+  }
+
   /** Makes the server owe a reply, so that a dead link shows. No command is in flight. */
   ping(onReply?: ReplyHandler): void {
     const { queue, state } = this.conversation;
     // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
     if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
-    if (!queue.isKept(queue.sent) || !queue.isEmpty) return;
+    if (queue.isInsideCommand || !queue.isEmpty) return;
     this.link.writer.request(this.link.server.isVedette ? MARKED_PING : PING, onReply);
     this.link.writer.flush();
   }
@@ -170,7 +183,7 @@ export class Sender {
   private askForId(): void {
     const { link } = this;
     const { queue, state } = this.conversation;
-    if (this.isInTransaction || !queue.isKept(queue.sent) || state.caching?.number === queue.sent) return;
+    if (this.isInTransaction || queue.isInsideCommand || state.caching?.number === queue.sent) return;
     this.wantsId = false;
     if (link.clientId === null) link.writer.request(HELLO, (reply) => (link.clientId ??= idInHello(reply)));
   }

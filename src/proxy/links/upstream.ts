@@ -124,6 +124,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (this.owner.hasEnded) this.trackUnsentWrites();
     const leg = this.usableLeg;
     if (leg !== null) {
+      if (queue.hasPartial) leg.sender.sendAhead();
       if (leg.link.receivedBytes > this.conversation.context.knobs.proxyUnconfirmedBytes)
         this.confirmSoon(leg);
       return;

@@ -62,7 +62,7 @@ export class ProxySession {
   prepare(link: ServerLink): boolean {
     const { queue } = this.conversation;
     if (this.phase !== 'attached') return this.phase === 'detached';
-    if (this.isInsideCommand) return true;
+    if (this.conversation.queue.isInsideCommand) return true;
     // The proxy has answered a command itself.
     if (queue.sent !== this.sentEnd) return this.endWhenAnswered(link);
     if (queue.head > this.confirmedEnd && this.isConfirmationDue(link)) this.confirm(link);
@@ -71,7 +71,7 @@ export class ProxySession {
 
   /** Called after {@link prepare} for a command that is not sent without a look. Returns false if it has to wait. */
   admits(link: ServerLink, kind: Kind, isInTransaction: boolean): boolean {
-    if (this.isInsideCommand) return true;
+    if (this.conversation.queue.isInsideCommand) return true;
     if (endsSession(kind)) {
       this.retryAtMs = 0;
       return this.phase !== 'attached' || this.endWhenAnswered(link);
@@ -102,7 +102,7 @@ export class ProxySession {
   /** Lets the master drop the replies of a client that sends no further command. */
   confirmIfIdle(link: ServerLink): void {
     const { queue } = this.conversation;
-    if (this.phase !== 'attached' || this.isInsideCommand) return;
+    if (this.phase !== 'attached' || this.conversation.queue.isInsideCommand) return;
     if (Math.min(queue.head, this.sentEnd) <= this.confirmedEnd) return;
     this.confirm(link);
     link.writer.flush();
@@ -194,7 +194,7 @@ export class ProxySession {
 
   /** Frees the session at the master, because the client leaves or its link becomes a tunnel. */
   end(link: ServerLink): void {
-    if (this.phase === 'attached' && !this.isInsideCommand) {
+    if (this.phase === 'attached' && !this.conversation.queue.isInsideCommand) {
       link.writer.endSession();
       link.writer.flush();
     }
@@ -203,12 +203,6 @@ export class ProxySession {
 
   private get sentEnd(): number {
     return this.opened?.sequence.sentEnd ?? 0;
-  }
-
-  /** Whether the start of the next command was sent, because the command is too large to keep. */
-  private get isInsideCommand(): boolean {
-    const { queue } = this.conversation;
-    return !queue.isKept(queue.sent);
   }
 
   private endWhenAnswered(link: ServerLink): boolean {

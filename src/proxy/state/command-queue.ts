@@ -112,6 +112,17 @@ export class CommandQueue {
     return this.startOf(number) >= this.keptPosition;
   }
 
+  /** Whether the link has the start of the next command, or an earlier link had a start that is forgotten. Nothing else may be sent before its end. */
+  get isInsideCommand(): boolean {
+    const start = this.startOf(this.sent);
+    return this.sentPosition > start || this.keptPosition > start;
+  }
+
+  /** The bytes of the incomplete command that were not sent. All other commands must be sent. */
+  get unsentPartialBytes(): number {
+    return this.scannedPosition - this.sentPosition;
+  }
+
   /** A view of a command, valid until the queue changes. Empty if the command is forgotten. */
   bytesOf(number: number): Buffer {
     if (!this.isKept(number)) return this.saved.get(number) ?? Buffer.alloc(0);
