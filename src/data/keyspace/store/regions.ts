@@ -21,6 +21,8 @@ const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
 const FORESEEN_BYTES = 128 * 1024;
 const FORESEEN_BLOCKS = 4;
+const MAX_PREPARED_BYTES = 4 * 1024 * 1024;
+const PAGE_BYTES = 4096;
 /** The position of a hole that is in no list, because its window is being drained. */
 const PARKED = -1;
 
@@ -51,6 +53,8 @@ export class Regions {
   touchedBytes = 0;
   /** The size of the last block for which the holes had too little room. The reader sets it to 0. */
   unfittingBytes = 0;
+  /** The untouched memory that long blocks have taken since {@link preparePages}. */
+  private longGrowthBytes = 0;
   private isDraining = false;
   private hasRetired = false;
   private wantedBytes = FORESEEN_BYTES;
@@ -72,6 +76,19 @@ export class Regions {
     if (sizeBytes >= FORESEEN_BYTES && !this.hasRoom(sizeBytes, FORESEEN_BLOCKS))
       this.unfittingBytes = sizeBytes;
     return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
+  }
+
+  /**
+   * Periodic work while long blocks take untouched memory: has the system provide the next pages now. Otherwise a client waits for that,
+   * which takes twenty times as long as the copy of its value.
+   */
+  preparePages(): void {
+    const { newest, longGrowthBytes } = this;
+    this.longGrowthBytes = 0;
+    if (longGrowthBytes === 0 || newest === null || newest.buffer === null) return;
+    const untouched = new Uint8Array(newest.buffer, newest.touchedBytes);
+    const end = Math.min(untouched.length, 2 * longGrowthBytes, MAX_PREPARED_BYTES);
+    for (let at = 0; at < end; at += PAGE_BYTES) untouched[at] = 0;
   }
 
   /** Announces about how much a load will take; 0 at its end. */
@@ -230,6 +247,7 @@ export class Regions {
 
   private takeUntouched(sizeBytes: number): Extent {
     this.unfittingBytes = sizeBytes;
+    if (sizeBytes >= FORESEEN_BYTES) this.longGrowthBytes += sizeBytes;
     let region = this.newest;
     if (region === null || region.touchedBytes + sizeBytes > (region.buffer?.byteLength ?? 0)) {
       const buffer = this.spareBuffers.pop() ?? this.newBuffer();

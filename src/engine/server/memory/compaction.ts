@@ -87,6 +87,7 @@ export class Compaction {
     this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
     this.evictedKeys = evictedKeys;
     this.mayDrain = true;
+    if (!this.server.memory.process.isFull) regions?.preparePages();
     this.work();
   }
 
