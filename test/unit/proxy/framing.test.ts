@@ -1,6 +1,6 @@
 /** The scanners of the proxy find the same boundaries however the bytes are cut, and the table of names agrees with the server. */
 import { describe, expect, it } from 'vitest';
-import type { TurnEnd } from '../../../src/base/platform/platform.js';
+import type { Connection, TurnEnd } from '../../../src/base/platform/platform.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
@@ -8,6 +8,7 @@ import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
 import { BufferPool } from '../../../src/proxy/framing/buffer-pool.js';
 import { ByteQueue } from '../../../src/proxy/framing/byte-queue.js';
 import { argumentsOf } from '../../../src/proxy/framing/command-scanner.js';
+import { Output } from '../../../src/proxy/framing/output.js';
 import { ReplyScanner } from '../../../src/proxy/framing/reply-scanner.js';
 import { encodeRequest, parseReply } from '../../support/resp.js';
 
@@ -66,6 +67,28 @@ describe('large buffers', () => {
     for (let i = 0; i < 4; i++) account.pool.tick();
     expect(bufferAfterUse(new ByteQueue(account)) === last).toBe(false);
   });
+
+  it.each([0, 1000])(
+    'do not change while a connection sends from them, with %i further bytes in the queue',
+    (restBytes) => {
+      const account = accountWith(3e6);
+      const unsent: Buffer[] = [];
+      const connection = { bufferedBytes: 1, write: (bytes: Buffer) => unsent.push(bytes) };
+      const output = new Output(connection as unknown as Connection, account);
+      const queue = new ByteQueue(account);
+      for (const letter of 'abc') {
+        queue.drop(queue.length);
+        queue.append(Buffer.alloc(200_000, letter), 0, 100_000 + restBytes);
+        output.add(queue.buffer, queue.start, queue.start + 100_000);
+        output.flush();
+        expect(unsent.at(-1)?.buffer).toBe(queue.buffer.buffer);
+        queue.drop(100_000);
+        queue.append(Buffer.alloc(120_000, '-'), 0, 120_000);
+        account.endTurn();
+      }
+      expect(unsent.map((bytes) => [...new Set(bytes.latin1Slice())].join(''))).toEqual(['a', 'b', 'c']);
+    },
+  );
 
   it('are reserved for an announced length only while there is plenty of memory', () => {
     const account = accountWith(3e6);

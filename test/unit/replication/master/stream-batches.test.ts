@@ -77,6 +77,27 @@ describe('a spare replica', () => {
     expect(group.write(200)).toEqual(['c']);
   });
 
+  it('gets a large write when the other one has confirmed it', () => {
+    const group = new BusyGroup();
+    group.advance(3 * BATCH_MS);
+    group.waitsMs = [];
+    group.timed('SET', 'large', '.'.repeat(100_000));
+    group.until(() => group.waitsMs.length > 0);
+    expect(group.lagging).toEqual(['c']);
+    group.advance(3);
+    expect(group.lagging).toEqual([]);
+  });
+
+  it('confirms a large write within one batch if the other one is frozen', () => {
+    const group = new BusyGroup();
+    group.advance(3 * BATCH_MS);
+    group.pause('b');
+    group.waitsMs = [];
+    group.timed('SET', 'large', '.'.repeat(100_000));
+    group.advance(BATCH_MS + 3);
+    expect(group.waitsMs).toHaveLength(1);
+  });
+
   it('gets rare writes at once', () => {
     expect(new BusyGroup().write(50, BATCH_MS / 2)).toEqual([]);
   });

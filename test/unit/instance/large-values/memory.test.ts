@@ -1,0 +1,81 @@
+/** Shared buffers when memory is compacted, and when the backlog is their last holder. */
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { SharedBuffer } from '../../../../src/base/resp/shared-buffer.js';
+import {
+  allocateBlock,
+  blockCounts,
+  freeBlock,
+  useRegions,
+} from '../../../../src/data/keyspace/store/blocks.js';
+import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
+import { Regions } from '../../../../src/data/keyspace/store/regions.js';
+import { Backlog } from '../../../../src/replication/backlog.js';
+import { START } from '../../../../src/replication/identity.js';
+
+const MIB = 1024 * 1024;
+const CONTENT = Buffer.from(Array.from({ length: MIB / 8 }, (_, n) => String(n).padStart(8)).join(''));
+let regions: Regions;
+
+beforeEach(() => useRegions((regions = new Regions())));
+afterEach(() => useRegions(null));
+
+function filledBuffer(): SharedBuffer {
+  const shared = new SharedBuffer(allocateBlock(MIB), freeBlock);
+  shared.bytes.set(CONTENT);
+  return shared;
+}
+
+function contentOf(backlog: Backlog): Buffer {
+  const cursor = backlog.open(backlog.first);
+  const content = Buffer.concat(cursor.peekBlocks(Infinity));
+  cursor.skip(content.length);
+  cursor.close();
+  return content;
+}
+
+it.each(['drained', 'retired'])(
+  'a value that leaves a %s place does not disturb the other holders',
+  (how) => {
+    const [hole, shared] = [allocateBlock(MIB / 2), filledBuffer()];
+    const value = LongBytes.adopt(shared, 100, MIB - 100)!;
+    freeBlock(hole);
+    if (how === 'drained') regions.beginDraining(2 * MIB);
+    else regions.retire(0, Infinity);
+    blockCounts.movableBytes = 10 * MIB;
+    value.relocate();
+    expect(value.block === shared.bytes).toBe(how === 'drained');
+    expect(value.block.subarray(value.start).equals(CONTENT.subarray(100))).toBe(true);
+    value.free();
+    expect(shared.isExclusive && shared.bytes.equals(CONTENT)).toBe(true);
+  },
+);
+
+it('a value does not keep a buffer that it fills only in part', () => {
+  expect(LongBytes.adopt(filledBuffer(), 0, 0.8 * MIB)).toBeNull();
+});
+
+it('the backlog copies the rest of a trimmed command once it is the last holder', () => {
+  const backlog = new Backlog(MIB / 4, START);
+  const shared = filledBuffer();
+  backlog.append(shared.bytes, 0, MIB, shared);
+  backlog.releaseSpare();
+  expect(shared.isExclusive).toBe(false);
+  shared.release();
+  backlog.releaseSpare();
+  expect([shared.holderCount, regions.usedBytes]).toEqual([0, 0]);
+  expect(contentOf(backlog).equals(CONTENT.subarray(-backlog.length))).toBe(true);
+});
+
+it('the backlog does not keep a retired region in memory', () => {
+  const backlog = new Backlog(4 * MIB, START);
+  const [hole, shared] = [allocateBlock(MIB), filledBuffer()];
+  backlog.append(shared.bytes, 0, MIB, shared);
+  shared.release();
+  backlog.releaseSpare();
+  expect(shared.holderCount).toBeGreaterThan(0);
+  freeBlock(hole);
+  regions.retire(0, Infinity);
+  backlog.releaseSpare();
+  expect(shared.holderCount).toBe(0);
+  expect(contentOf(backlog).equals(CONTENT)).toBe(true);
+});
