@@ -34,6 +34,8 @@ class Block {
   readers = 0;
   /** False if the socket of a closed cursor may still have a piece of it. */
   isReusable = true;
+  /** For the first block in a shared buffer: the range of that buffer that was appended, with the parts that were copied. */
+  appended: { readonly start: number; readonly end: number } | null = null;
 
   constructor(
     /** Offset of the first byte. */
@@ -163,6 +165,7 @@ export class Backlog {
         withView(bytes.subarray(at, at + blockBytes)),
       );
       block.used = blockBytes;
+      if (at === from) block.appended = { start, end };
       this.sharedBytes += blockBytes;
       this.addBlock(block);
     }
@@ -344,6 +347,7 @@ export class BacklogCursor implements StreamCursor {
     const { block, position } = this;
     let length = Math.min(maxBytes, block.used - position);
     if (request.locate(block.bytes, position, position + length)) return true;
+    if (this.locateInShared(request, maxBytes)) return true;
     while (length < maxBytes) {
       length = Math.min(maxBytes, 4 * length + 256);
       if (request.locate(this.peek(length), 0, length)) return true;
@@ -357,6 +361,18 @@ export class BacklogCursor implements StreamCursor {
     this.block.isReusable = false;
     this.block.readers--;
     this.backlog.trim();
+  }
+
+  /** A command that continues in a shared buffer lies there as a whole, so it needs no copy. */
+  private locateInShared(request: Request, maxBytes: number): boolean {
+    const { next, used } = this.block;
+    if (next === null || next.shared === null || next.appended === null) return false;
+    const { bytes } = next.shared;
+    const start = next.bytes.byteOffset - bytes.byteOffset - (used - this.position);
+    return (
+      start >= next.appended.start &&
+      request.locate(bytes, start, Math.min(next.appended.end, start + maxBytes))
+    );
   }
 
   private peek(length: number): Buffer {

@@ -44,17 +44,17 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause } = client.server;
   const messageBytes = request.lengthOf(2);
   // Each subscriber gets a copy. Short messages always pass, because those of sentinels must.
-  if (
-    messageBytes > SHORT_MESSAGE_BYTES &&
-    !mayTake(client, messageBytes * pubsub.countReceivers(request.text(1), isSharded))
-  )
-    return;
+  const receiversOfLong =
+    messageBytes > SHORT_MESSAGE_BYTES ? pubsub.countReceivers(request.text(1), isSharded) : null;
+  if (receiversOfLong !== null && !mayTake(client, messageBytes * receiversOfLong)) return;
   pubsub.publishedCount++;
   const isKept = pubsub.kept?.isOn === true && pubsub.kept.keepPublished(client, request, isSharded);
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
   const channel = request.text(1);
+  if (cluster === null && receiversOfLong === 0 && !pubsub.isObserved(channel))
+    return client.reply.integer(0);
   const message = request.text(2);
   const origin = isKept ? Origin.Kept : Origin.Unkept;
   const receivers = isSharded

@@ -168,6 +168,10 @@ export class PubSub {
     this.observers.set(channel, observer);
   }
 
+  isObserved(channel: string): boolean {
+    return this.observers.has(channel);
+  }
+
   publishToShard(channel: string, message: string, origin: Origin): number {
     const subscribers = this.shardChannels.get(channel) ?? NO_CLIENTS;
     for (const client of subscribers) deliver(client, 'smessage', null, channel, message, origin);

@@ -96,7 +96,7 @@ export class StateRecorder {
     switch (kind) {
       case Kind.Eval:
       case Kind.ReadOnlyEval:
-        return context.scripts.add(argumentsOf(command)[1], 'EVAL');
+        return context.scripts.add(argumentsOf(command, 2)[1], 'EVAL');
       case Kind.ScriptLoad:
         return context.scripts.add(argumentsOf(command)[2], 'SCRIPT LOAD');
       case Kind.ScriptFlush:

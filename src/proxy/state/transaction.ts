@@ -1,4 +1,5 @@
 /** A transaction between MULTI and EXEC. Its commands are kept, so that they can be queued again at another server. */
+import { releaseAll, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 
@@ -21,6 +22,8 @@ export class Transaction {
   effect = Effect.None;
   private count = 0;
   private keptBytes = 0;
+  /** The buffers of large plain commands. No other command has one, because its bytes may be needed after {@link free}. */
+  private readonly holds: SharedBuffer[] = [];
 
   /** @param firstNumber the number of its MULTI */
   constructor(
@@ -35,14 +38,25 @@ export class Transaction {
     if (this.isKept && (bytes.length === 0 || exceedsLimits(this.context, this.keptBytes + bytes.length))) {
       this.isKept = false;
       this.commands = this.commands.filter(({ kind }) => kind > Kind.Other);
-      this.account(-this.keptBytes);
+      this.free();
     }
     if (this.isKept) this.account(bytes.length + OVERHEAD_BYTES);
-    if (this.isKept || changesState(kind)) this.commands.push({ index, kind, bytes: Buffer.from(bytes) });
+    if (this.isKept || changesState(kind))
+      this.commands.push({ index, kind, bytes: this.copyOf(kind, bytes) });
   }
 
   free(): void {
     this.account(-this.keptBytes);
+    releaseAll(this.holds);
+  }
+
+  private copyOf(kind: Kind, bytes: Buffer): Buffer {
+    const { pool } = this.context.memory;
+    if (kind > Kind.Other || pool === undefined || bytes.length < pool.minSharedBytes)
+      return Buffer.from(bytes);
+    const copy = pool.take(bytes.length);
+    this.holds.push(copy);
+    return copy.bytes.subarray(0, bytes.copy(copy.bytes));
   }
 
   private account(bytes: number): void {

@@ -332,7 +332,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     if (!isScriptCall(queue.kindOf(number), command) || this.state.transaction !== null) return redirection;
     const { scripts, platform } = owner.context;
     const code = new RegExp(`\\b${redirection.text.split(' ')[0]}\\b`);
-    const source = scripts.find(argumentsOf(command)[1].toLowerCase(), platform.hash);
+    const source = scripts.find(argumentsOf(command, 2)[1].toLowerCase(), platform.hash);
     return this.hasFence || code.test(command.latin1Slice()) || code.test(source ?? '') ? null : redirection;
   }
 

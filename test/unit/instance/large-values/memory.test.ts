@@ -63,7 +63,8 @@ it('the backlog copies the rest of a trimmed command once it is the last holder'
   shared.release();
   backlog.releaseSpare();
   expect([shared.holderCount, regions.usedBytes]).toEqual([0, 0]);
-  expect(contentOf(backlog).equals(CONTENT.subarray(-backlog.length))).toBe(true);
+  const { length } = backlog;
+  expect(contentOf(backlog).equals(CONTENT.subarray(-length))).toBe(true);
 });
 
 it('the backlog does not keep a retired region in memory', () => {

@@ -41,6 +41,7 @@ export class Model {
       () => transaction([set(key), this.change(key), set(other), get(key)]),
       () => [[['EVAL', SET_BOTH, 2, key, other, this.store(key), this.store(other)], this.valueOf(key)]],
       () => this.useCollections(),
+      () => [[['PUBLISH', 'news', this.newValue()], 0], set(key)],
     ];
     return operations[this.random.integer(operations.length)]();
   }
