@@ -87,7 +87,9 @@ export class Compaction {
     this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
     this.evictedKeys = evictedKeys;
     this.mayDrain = true;
-    if (!this.server.memory.process.isFull) regions?.preparePages();
+    // A load has another thread touch its new memory.
+    if (!this.server.memory.process.isFull && this.server.persistenceStatus.loading === null)
+      regions?.preparePages();
     this.work();
   }
 
