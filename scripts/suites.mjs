@@ -25,7 +25,7 @@ const CHANGE = [
   ...within(
     'unit',
     'cluster/ proxy/ replication/ sentinel/ instance/sessions/ operations/backup/',
-    'apps/embedding/ engine/key-transfer/',
+    'apps/embedding/ engine/key-transfer/ instance/large-values/',
   ),
   ...within(
     'unit',

@@ -31,6 +31,8 @@ export class OutgoingStream implements PropagationSink {
   onNewBacklog: () => void = () => undefined;
   /** The offset after the last PING, request for acknowledgements or record of the group. */
   lastControlOffset: Offset = START;
+  /** The offset after the last large command of this master. */
+  lastLargeOffset: Offset = START;
   private currentBacklog: Backlog | null = null;
   private offsetWithoutBacklog: Offset = START;
   private lastWrite: Offset = START;
@@ -93,7 +95,7 @@ export class OutgoingStream implements PropagationSink {
   restartAt(offset: Offset): void {
     const sizeBytes = this.currentBacklog?.sizeBytes;
     this.offsetWithoutBacklog = offset;
-    this.lastWrite = this.lastControlOffset = offset;
+    this.lastWrite = this.lastControlOffset = this.lastLargeOffset = offset;
     this.currentBacklog?.abandon();
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
     this.barriers.clear();
@@ -121,6 +123,7 @@ export class OutgoingStream implements PropagationSink {
     }
     backlog.append(bytes, start, end, shared);
     this.lastWrite = backlog.offset;
+    if (shared?.isWorthHolding(end - start) === true) this.lastLargeOffset = this.lastWrite;
     this.barriers.examine(bytes, start, end, this.lastWrite);
     this.onAppend();
   }

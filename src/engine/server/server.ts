@@ -67,7 +67,7 @@ import { DatasetClock } from './dataset-clock.js';
 import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
 import type { BufferSource } from '../../base/resp/shared-buffer.js';
-import { allocateBlock, freeBlock } from '../../data/keyspace/store/blocks.js';
+import { allocateBuffer, freeBlock } from '../../data/keyspace/store/blocks.js';
 
 /** Memory of the replication stream. The server has one copy of it for all replicas. */
 export interface ReplicationMemory {
@@ -253,7 +253,11 @@ export class Server {
   constructor(parts: ServerParts) {
     this.platform = parts.platform;
     this.knobs = knobsOf(parts.platform);
-    this.buffers = { minSharedBytes: this.knobs.sharedBufferBytes, allocate: allocateBlock, free: freeBlock };
+    this.buffers = {
+      minSharedBytes: this.knobs.sharedBufferBytes,
+      allocate: allocateBuffer,
+      free: freeBlock,
+    };
     this.chunkPool = new ChunkPool(this.buffers);
     this.propagation = new Propagation(this.buffers);
     this.steadyClock = new SteadyClock(parts.platform.clock);

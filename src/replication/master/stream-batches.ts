@@ -18,6 +18,8 @@ import type { Replicas } from './replicas.js';
 const FEWEST_TURNS = 4;
 /** The replies to a large write go out before the spare replicas get it. */
 const AFTER_REPLIES_MS = 1;
+/** One of so many large writes goes to all replicas at once, so that a faster one can take the place of a slower one. */
+const LARGE_WRITES_PER_RACE = 16;
 
 export class StreamBatches {
   /** Runs while the master is busy enough for batches. */
@@ -32,6 +34,7 @@ export class StreamBatches {
   private headStart: Timer | null = null;
   /** The end of that write; Infinity once it is confirmed. */
   private headStartOffset = Infinity;
+  private largeWrites = 0;
 
   constructor(
     private readonly server: Server,
@@ -44,11 +47,12 @@ export class StreamBatches {
     const { stream } = this;
     // WAIT, a lease and a change of the group need the answers to control commands.
     const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
-    const isLarge = stream.offset - this.fedOffset >= this.server.knobs.sharedBufferBytes;
+    const isLarge = stream.lastLargeOffset > this.fedOffset;
     this.fedOffset = stream.offset;
     this.isDue = false;
     const mayWait = !isUrgent && this.replicas.hasSpare;
-    if (mayWait && isLarge && this.headStart === null) this.endHeadStartAfter(BATCH_MS, stream.offset);
+    if (mayWait && isLarge && this.headStart === null && ++this.largeWrites % LARGE_WRITES_PER_RACE !== 0)
+      this.endHeadStartAfter(BATCH_MS, stream.offset);
     if (mayWait && this.headStart !== null) return this.replicas.feed(Infinity);
     if (mayWait) this.countTurn();
     this.replicas.feed(

@@ -280,12 +280,31 @@ export class StreamApplier {
 
   /** Adds the last bytes of the decoder's input to the unapplied ones without a copy. Returns false if they lie in no shared buffer. */
   private holdInput(length: number): boolean {
-    const { sharedInput: shared, endPosition: end } = this.client.decoder;
+    const { sharedInput: shared, endPosition: end, unreturnedBytes } = this.client.decoder;
     if (shared === null || length === 0) return false;
     const last = this.unapplied.at(-1);
-    if (last?.shared === shared && last.end === end - length) last.end = end;
-    else this.unapplied.push({ shared: shared.hold(), start: end - length, end });
+    if (last?.shared === shared && last.end === end - length) {
+      last.end = end;
+    } else {
+      // The decoder has moved its earlier input along, so the former buffers need not stay in memory for that.
+      this.dropNewest(unreturnedBytes - length);
+      this.unapplied.push({ shared: shared.hold(), start: end - unreturnedBytes, end });
+    }
     return true;
+  }
+
+  private dropNewest(bytes: number): void {
+    for (let left = bytes; left > 0;) {
+      const newest = this.unapplied.at(-1);
+      if (newest === undefined)
+        throw new Error('stream applier: the decoder has input that is not unapplied');
+      const dropped = Math.min(left, newest.end - newest.start);
+      left -= dropped;
+      newest.end -= dropped;
+      if (newest.end > newest.start) return;
+      this.unapplied.pop();
+      newest.shared.release();
+    }
   }
 
   /** As {@link forward}, for a chunk that the decoder has copied the end of. That end may begin a large command. */

@@ -71,6 +71,15 @@ export function allocateBlock(leastBytes: number): Buffer {
   return block;
 }
 
+/** As {@link allocateBlock}, for a request or a reply. Its failure leaves no value half changed, so it is no {@link BlockRefused}. */
+export function allocateBuffer(leastBytes: number): Buffer {
+  try {
+    return allocateBlock(leastBytes);
+  } catch (error) {
+    throw error instanceof BlockRefused ? error.cause : error;
+  }
+}
+
 function newBlock(sizeBytes: number, source: Regions | null): Buffer {
   blockCounts.allocatedBytes += sizeBytes;
   try {

@@ -98,6 +98,19 @@ describe('a spare replica', () => {
     expect(group.waitsMs).toHaveLength(1);
   });
 
+  it('changes places with a slower replica also if all writes are large', () => {
+    const group = new BusyGroup();
+    group.advance(3 * BATCH_MS);
+    group.setDistance('b', 3);
+    group.waitsMs = [];
+    for (let i = 0; i < 20; i++) {
+      group.timed('SET', 'large', '.'.repeat(100_000));
+      group.advance(BATCH_MS);
+    }
+    expect(group.waitsMs[0]).toBeGreaterThan(6);
+    expect(group.waitsMs.at(-1)).toBeLessThan(3);
+  });
+
   it('gets rare writes at once', () => {
     expect(new BusyGroup().write(50, BATCH_MS / 2)).toEqual([]);
   });
