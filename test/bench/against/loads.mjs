@@ -19,14 +19,25 @@ const SEVERAL_TYPES = [
   'XADD log MAXLEN ~ 1000 * field <value>',
 ];
 
+/** A string with an expire time, a hash field and a list element. Each is written and read once. */
+const LARGE_VALUES = [
+  ['SET large:<key> <value> EX 100000'],
+  ['GET large:<key>'],
+  ['HSET fields:<key> field <value>', 'HGET fields:<key> field'],
+  ['RPUSH elements <value>', 'LPOP elements'],
+];
+
 const named = (cases, name) => cases.find((each) => each.name === name);
 
 /** Each client sends one of the batches, and waits for its replies. A unit of work is all batches. */
-function batches(commandLists, { clientCount, subscriberCount = 0 }) {
+function batches(
+  commandLists,
+  { clientCount, subscriberCount = 0, keys = KEYS, valueBytes = size.valueBytes },
+) {
   return async (server) => {
     const datasets = datasetsOf(commandLists.flat());
-    const keyCount = Math.min(KEYS, ...datasets.map((name) => keyCountOf(name, size, KEYS)));
-    const templateOf = (commands) => new Template(commands, { size, keyCount });
+    const keyCount = Math.min(keys, ...datasets.map((name) => keyCountOf(name, size, keys)));
+    const templateOf = (commands) => new Template(commands, { size: { ...size, valueBytes }, keyCount });
     for (const name of datasets) {
       const fill = templateOf(DATASETS[name].fill(`<${name}>`, size));
       await server.sendInOrder(fill, fill.requests(0, keyCount));
@@ -50,6 +61,8 @@ const loneGetAndSet = batches(
   GET_AND_SET.map((command) => [command]),
   { clientCount: 1 },
 );
+
+const largeValues = batches(LARGE_VALUES, { clientCount: 2, keys: 8, valueBytes: 500_000 });
 
 export const LOADS = [
   {
@@ -93,6 +106,14 @@ export const LOADS = [
     count: 2000,
   },
   {
+    name: 'large-values',
+    at: 'server',
+    unit: '3 values of 500 kB',
+    open: largeValues,
+    warmUpCount: 80,
+    count: 240,
+  },
+  {
     name: 'group-writes',
     at: 'group',
     unit: 'SET',
@@ -107,5 +128,13 @@ export const LOADS = [
     open: loneGetAndSet,
     warmUpCount: 200,
     count: 320,
+  },
+  {
+    name: 'group-large-values',
+    at: 'group',
+    unit: '3 values of 500 kB',
+    open: largeValues,
+    warmUpCount: 24,
+    count: 48,
   },
 ];
