@@ -140,7 +140,7 @@ testMutations([
           (original) =>
             function (this: CommandBuffer, databaseIndex, bytes, start = 0, end = bytes.length) {
               lengths.set(this, end - start);
-              original.call(this, databaseIndex, bytes, start, end, shared);
+              original.call(this, databaseIndex, bytes, start, end);
             },
         ),
         patch(

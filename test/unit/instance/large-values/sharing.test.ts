@@ -145,7 +145,7 @@ class Run {
   }
 
   private exchange(exchanges: readonly Exchange[], meanwhile?: () => void): void {
-    this.writer.send(...exchanges.map(([command]) => command));
+    this.writer.send(...exchanges.map(([command]) => command.map(String)));
     meanwhile?.();
     const replies = this.writer.take(exchanges.length, 60_000);
     exchanges.forEach(([command, reply], index) =>
