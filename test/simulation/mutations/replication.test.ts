@@ -119,9 +119,9 @@ testMutations([
         AppendLog,
         'append',
         (original) =>
-          function (this: AppendLog, databaseIndex, bytes, start, end) {
+          function (this: AppendLog, databaseIndex, bytes, start, end, shared) {
             if (!bytes.subarray(start, end).includes('\r\nZADD\r\n'))
-              original.call(this, databaseIndex, bytes, start, end);
+              original.call(this, databaseIndex, bytes, start, end, shared);
           },
       ),
     plan: (seed) =>

@@ -202,7 +202,7 @@ describe('large bulks', () => {
         expect(decoder.heldBytes).toBe(length);
         return decoder.spareBytes;
       });
-      expect(memories).toEqual([65_538, 65_538]);
+      expect(memories).toEqual([258, 258]);
     },
   );
 
@@ -424,6 +424,7 @@ test('a command of many arguments moves to few buffers, each at most twice as lo
   const sizes: number[] = [];
   let receivedBytes = 0;
   const decoder = new RequestDecoder({
+    minSharedBytes: 64 * 1024,
     allocate(sizeBytes) {
       expect(sizeBytes).toBeLessThanOrEqual(2 * receivedBytes);
       sizes.push(sizeBytes);
