@@ -52,9 +52,9 @@ const FAULTS = {
   },
   // The others are told that this member has been replaced, and its successor never starts.
   unlisted: (world, host) => {
-    world.virtualWorld.host('new');
+    const successor = world.virtualWorld.host(`${host}2`).name;
     const replaced = (hosts: readonly string[] = []): string[] =>
-      hosts.map((each) => (each === host ? 'new' : each));
+      hosts.map((each) => (each === host ? successor : each));
     for (const [other, { options }] of [...world.machines].filter(
       ([name]) => name !== host && world.isRunning(name),
     )) {

@@ -11,7 +11,7 @@ function snapshot(body: string, magic = 'REDIS0010', checksum = NO_CHECKSUM): Bu
 }
 
 const UNLOADABLE: readonly [string, Buffer, string][] = [
-  ['a type of a later version', snapshot('\x28\x01x\x01y', 'REDIS0016'), "format version 16 (key 'x')"],
+  ['a type of a later version', snapshot('\x28\x01x\x01y', 'REDIS0016'), "that need this version (key 'x')"],
   ['another format', snapshot('', 'MEMCACHE1'), 'Wrong signature'],
   ['an array', snapshot('\x1c\x01a\x00', 'REDIS0014'), 'an array of Redis 8'],
   ['an unknown type', snapshot('\x63\x01x\x01y'), 'Unknown RDB encoding type 99'],

@@ -57,14 +57,15 @@ export class Shell {
   }
 
   set(server: Peer, name: string, value: string | number | Blank): Step {
-    if (typeof value !== 'object') return this.change(server, 'CONFIG', 'SET', name, value);
+    if (typeof value !== 'object') return this.configure(server, name, value);
     const template = this.change(server, 'CONFIG', 'SET', name, value.word);
     return inWords(`Set its ${name} to ${value.meaning}.`, template);
   }
 
   /** For a setting that ends an outage, and must change immediately. */
   setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
-    return [{ ...advice(`${purpose}:`), setting: name }, this.unblock(master, 'CONFIG', 'SET', name, value)];
+    const step = this.configure(master, name, value, this.unblock(master, 'CONFIG', 'SET', name, value));
+    return [{ ...advice(`${purpose}${refusesConfig(master) ? '.' : ':'}`), setting: name }, step];
   }
 
   /** @param limitBytes more than the master's present limit */
@@ -140,6 +141,16 @@ export class Shell {
     );
   }
 
+  private configure(
+    server: Peer,
+    name: string,
+    value: string | number,
+    step = this.change(server, 'CONFIG', 'SET', name, value),
+  ): Step {
+    const text = `${server.address} refuses CONFIG, so set ${line([name, value])} with the name or the user that it allows.`;
+    return refusesConfig(server) ? inWords(text, step) : step;
+  }
+
   private send(effect: Effect, { address, lastAnswer }: Addressee, words: Words): CommandStep {
     const { host, port } = partsOf(address);
     const isSentinel = words.flat()[0] === 'SENTINEL' || lastAnswer?.info.has('sentinel_masters') === true;
@@ -159,6 +170,11 @@ export class Shell {
     );
     return known.length > 0 && known.every(isVedette) ? line([`vedette-${role}`, ...args]) : null;
   }
+}
+
+/** The command is renamed, or this user may not send it. */
+function refusesConfig({ answer }: Peer): boolean {
+  return answer?.settings.size === 0;
 }
 
 /** A size for a setting, rounded up. */

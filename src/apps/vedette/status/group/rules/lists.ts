@@ -73,6 +73,7 @@ function isDispensable(
       const working = voters.filter(
         (name) =>
           stays(name) &&
+          view.reportOf(name)?.isReady === true &&
           (shard.isInSync(name) || view.reportOf(name)?.list.witnesses.includes(name) === true),
       );
       // With votes, a majority that is in sync elects a master that has every write.
