@@ -3,6 +3,7 @@
  * keys. A master that only has keys does not get the slot, because the claimant would delete those that clients use.
  */
 import type { ClusterNode } from '../node.js';
+import { countHeldKeysOf } from './held-keys.js';
 import { releaseSlot, takeSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
@@ -14,7 +15,7 @@ export async function repairMultipleOwners(
   const { session, cluster } = context;
   session.report.info(`>>> Fixing multiple owners for slot ${slot}...`);
   const counts = new Map<ClusterNode, number>();
-  for (const node of cluster.masters) counts.set(node, await node.keyCountInSlot(slot));
+  for (const node of cluster.masters) counts.set(node, await countHeldKeysOf(node, slot));
   const claimants = owners.filter(({ slots }) => slots.has(slot));
   const [owner] = [...(claimants.length > 0 ? claimants : owners)].sort(
     (a, b) => counts.get(b)! - counts.get(a)!,

@@ -7,6 +7,7 @@ import {
   type OpenSlotRoles,
   type SlotClaim,
 } from '../plan/open-slot.js';
+import { countHeldKeysOf } from './held-keys.js';
 import { releaseSlot, takeSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
@@ -44,7 +45,7 @@ async function claimOf(node: ClusterNode, slot: number): Promise<SlotClaim<Clust
   return {
     node,
     ownsSlot: node.slots.has(slot),
-    keyCount: await node.keyCountInSlot(slot),
+    keyCount: await countHeldKeysOf(node, slot),
     isMigrating: node.migrating.has(slot),
     isImporting: node.importing.has(slot),
   };

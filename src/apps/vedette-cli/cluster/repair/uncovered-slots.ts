@@ -2,9 +2,9 @@
  * Assigns slots without an owner to a master: to one that has keys of the slot, or to any. The user must confirm each
  * step.
  */
-import { countKeys } from '../check.js';
 import type { ClusterNode } from '../node.js';
 import { formatSlots, SlotSet } from '../slot-set.js';
+import { countHeldKeys } from './held-keys.js';
 import { takeSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
@@ -68,7 +68,7 @@ export async function repairUncoveredSlots(
 
 async function findHolders({ cluster }: RepairContext, slots: readonly number[]): Promise<UncoveredSlot[]> {
   const { masters } = cluster;
-  const counts = await Promise.all(masters.map((node) => countKeys(node, slots)));
+  const counts = await Promise.all(masters.map((node) => countHeldKeys(node, slots)));
   return slots.map((slot) => {
     const holders = masters
       .map((node, index) => ({ node, keyCount: counts[index]!.get(slot) ?? 0 }))
