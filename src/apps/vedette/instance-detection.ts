@@ -32,21 +32,25 @@ function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: n
   );
 }
 
-/** The mode of a server that `vedette serve` does not run. Null for a member's server or proxy, and without an answer. */
-export function unmanagedServerMode(
+/**
+ * The kind of a server: the mode of one that `vedette serve` does not run, or `managed` for a member's server itself. Null for a
+ * member's proxy, and without an answer.
+ */
+export function serverKind(
   platform: ClientPlatform,
   address: HostAndPort,
   credentials: Credentials,
   timeoutMs: number,
-): Promise<'cluster' | 'standalone' | null> {
+): Promise<'cluster' | 'standalone' | 'managed' | null> {
   const connection = new ClientConnection(platform, { ...credentials, address, callTimeoutMs: timeoutMs });
   return new Promise((resolve) =>
-    connection.ask(['INFO', 'cluster', REVISION_SECTION], (_error, reply) => {
+    connection.ask(['INFO', 'server', 'cluster', REVISION_SECTION], (_error, reply) => {
       connection.close();
       const info = infoFields(reply);
       const clusterEnabled = info.get('cluster_enabled');
-      if (clusterEnabled === undefined || info.has(REVISION_SECTION)) resolve(null);
-      else resolve(clusterEnabled === '1' ? 'cluster' : 'standalone');
+      if (clusterEnabled === undefined) resolve(null);
+      else if (!info.has(REVISION_SECTION)) resolve(clusterEnabled === '1' ? 'cluster' : 'standalone');
+      else resolve(info.get('tcp_port') === String(address.port) ? 'managed' : null);
     }),
   );
 }

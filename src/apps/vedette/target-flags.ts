@@ -13,7 +13,7 @@ import { changeLog } from './change-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
-import { hasSentinel, unmanagedServerMode } from './instance-detection.js';
+import { hasSentinel, serverKind } from './instance-detection.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
@@ -91,12 +91,14 @@ export async function accessByAddress(
   const { machine, target } = access;
   const [isSentinel, ...modes] = await Promise.all([
     areSentinels(addresses),
-    ...addresses.map((address) =>
-      unmanagedServerMode(machine, address, target.serverCredentials, flags.timeout),
-    ),
+    ...addresses.map((address) => serverKind(machine, address, target.serverCredentials, flags.timeout)),
   ]);
   if (isSentinel) return accessToSeeds(platform, flags, addresses);
   if (modes.includes('cluster')) return accessToSeeds(platform, { ...flags, cluster: addresses }, addresses);
+  if (modes.includes('managed')) {
+    const text = `${names[modes.indexOf('managed')]} is the port of a member's server. Name the member as --members does.`;
+    throw new ServeError('NO_ANSWER', text);
+  }
   const sentinels = addresses.map(({ host }) => ({ host, port: SENTINEL_PORT }));
   const isUsualServer = modes.some((mode, index) => mode !== null && addresses[index].port === SERVER_PORT);
   if (isUsualServer && (await areSentinels(sentinels))) return accessToSeeds(platform, flags, sentinels);

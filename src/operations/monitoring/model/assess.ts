@@ -11,6 +11,7 @@ import { outlookOf } from './causes/outlook.js';
 import { clusterTopology } from './cluster-topology.js';
 import { consistencyOf } from './consistency.js';
 import { DIAGNOSES } from './diagnoses/diagnoses.js';
+import { withResyncWarnings } from './diagnoses/lost-history.js';
 import { COMMON_RULES, findingsFrom, MANUAL_RULES } from './findings/findings.js';
 import type { Observation, Scene } from './findings/rule.js';
 import { membersOf } from './members.js';
@@ -25,7 +26,10 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
   if (readings.group !== undefined) return readings.group.assess(readings, cli);
   const topology = readings.mode === 'cluster' ? clusterTopology(readings) : sentinelTopology(readings);
   const scene = sceneOf(readings, topology, new Shell(cli, readings));
-  const observations = [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES].flatMap((rule) => [...rule(scene)]);
+  const observations = withResyncWarnings(
+    [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES].flatMap((rule) => [...rule(scene)]),
+    scene,
+  );
   const causes = causesOf(rootsIn(scene, observations, absentInstances(scene)), withNodeIds);
   return statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
 }

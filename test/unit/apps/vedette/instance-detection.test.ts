@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasSentinel, unmanagedServerMode } from '../../../../src/apps/vedette/instance-detection.js';
+import { hasSentinel, serverKind } from '../../../../src/apps/vedette/instance-detection.js';
 import { SentinelWorld } from '../../../support/sentinel-world.js';
 
 test('a sentinel is recognized without its password, and neither a server nor a closed port is', async () => {
@@ -24,7 +24,7 @@ test('a server outside `vedette serve` is recognized only after a login', async 
   world.advance(100);
   const process = world.virtualWorld.createProcess('status');
   const answers = ['word', 'wrong'].map((password) =>
-    unmanagedServerMode(process, { host: 'server-1', port: 6379 }, { password }, 1000),
+    serverKind(process, { host: 'server-1', port: 6379 }, { password }, 1000),
   );
   world.advance(2000);
   expect(await Promise.all(answers)).toEqual(['standalone', null]);

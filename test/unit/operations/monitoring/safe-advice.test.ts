@@ -61,6 +61,53 @@ test('a dead master without persistence is not started before its replicas are s
   expect(flat(status)).toContain('its replicas would replace their data');
 });
 
+test('a repair that would erase the only copies comes after that warning, and is marked as a loss', async () => {
+  const bench = started({}, (name) =>
+    name.startsWith('server')
+      ? [`user r on >r +ping +replconf +psync`, 'masteruser r', 'masterauth r', 'enable-debug-command yes']
+      : [],
+  );
+  bench.call('server-1', 'SET', 'kept', '1');
+  bench.world.advance(1000);
+  bench.call('server-1', 'ACL', 'SETUSER', 'r', '-psync');
+  bench.call('server-1', 'CLIENT', 'KILL', 'TYPE', 'replica');
+  bench.call('server-1', 'FLUSHALL');
+  bench.call('server-1', 'DEBUG', 'CHANGE-REPL-ID');
+  bench.world.advance(3000);
+  const status = await bench.status();
+  expect(status.causes[0].title).toBe('A master may lack data that a replica has');
+  const changes = status.causes
+    .flatMap(({ actions }) => actions)
+    .filter(({ effect }) => effect !== 'inspects');
+  expect(changes).toContainEqual(
+    expect.objectContaining({ effect: 'discards', args: expect.arrayContaining(['+psync']) }),
+  );
+  expect([...flawsOfWording(status)]).toEqual([]);
+});
+
+test('servers that follow each other are the cause, and not the sentinels', async () => {
+  const bench = started();
+  bench.call('server-1', 'REPLICAOF', ...bench.addressOf('server-2').split(':'));
+  bench.world.advance(500);
+  expect((await bench.status()).causes[0].title).toContain('follow each other');
+});
+
+test('a dead replica comes before the writes that it stops', async () => {
+  const bench = started({}, (name) => (name.startsWith('server') ? ['min-replicas-to-write 2'] : []));
+  bench.world.kill('server-3');
+  bench.world.advance(3000);
+  const { causes } = await bench.status();
+  expect(causes.filter(({ severity }) => severity !== 'advice')).toMatchObject([
+    { severity: 'down', members: [bench.addressOf('server-3')] },
+  ]);
+});
+
+test("the port of a member's server is named as such, and not as an outage", async () => {
+  const { virtualWorld } = formed({ members: [...'abc'] });
+  const { output } = await runVedetteIn(virtualWorld, ['status', 'a:16379', '--password', PASSWORD]);
+  expect(output).toMatch(/^vedette: a:16379 is the port of a member's server/);
+});
+
 test('no advice lowers maxmemory or turns persistence off', async () => {
   const bench = started({}, (name) =>
     name === 'server-1'

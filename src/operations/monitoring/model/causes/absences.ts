@@ -40,9 +40,13 @@ export function absentInstances(scene: Scene): Absence[] {
       steps: () => {
         if (member.problem?.isUnresolved === true) return [REPAIR_NAME_SERVER];
         const step = sentinels.has(member) ? scene.shell.start(member, 'sentinel') : startOf(member, scene);
-        return step.kind === 'command'
-          ? [advice('Start it with its service, or on its own host with:'), step]
-          : [step];
+        return [
+          ...(member.problem?.isReached === true
+            ? [advice('Resume the process, or end it if it does not recover.')]
+            : []),
+          ...(step.kind === 'command' ? [advice('Start it with its service, or on its own host with:')] : []),
+          step,
+        ];
       },
     }));
 }

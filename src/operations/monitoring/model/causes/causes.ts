@@ -21,11 +21,12 @@ export function rootsIn(
 }
 
 /**
- * The gravest first. Among equals a known cause comes before a symptom.
+ * The gravest first. Among equals data at stake come first, and a known cause comes before a symptom.
  * @param named replaces the addresses in a text
  */
 export function causesOf(drafts: readonly Draft[], named = (text: string): string => text): Cause[] {
-  const rankOf = ({ isAbsence, explains }: Draft): number => (isAbsence === true ? 0 : explains ? 1 : 2);
+  const rankOf = ({ code, isAbsence, explains }: Draft): number =>
+    code === 'data-differ' && explains ? -1 : isAbsence === true ? 0 : explains ? 1 : 2;
   return drafts
     .toSorted(
       (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || rankOf(a) - rankOf(b),

@@ -2,6 +2,8 @@
 import { counted, enumerated } from '../../format.js';
 import type { Scene } from '../findings/rule.js';
 import type { Cause, Health } from '../status.js';
+import { hasAddress, type Server } from '../topology.js';
+import { takesClients } from '../writes.js';
 
 type Groups = Scene['groups'];
 
@@ -27,6 +29,8 @@ function outage(scene: Scene): string {
   const where = isWhole ? '' : ` for ${namesOf(stopped, scene)}`;
   if (stopped.every(({ master }) => master.problem?.isDropped === true && !master.isAlive))
     return `It is unknown whether clients can write${where}.`;
+  if (stopped.every(({ master }) => isOnlyFull(master)))
+    return `New clients cannot connect to the master${where}, but those that are connected may still write.`;
   if (stopped.every(({ master, verdict }) => master.isSuspected && verdict.acceptsWrites.value === true))
     return `Writes${where} still succeed at the master, but a failover would lose them.`;
   if (
@@ -42,7 +46,10 @@ function outage(scene: Scene): string {
       ? !master.isAlive &&
         replicas.every(({ isAlive, info }) => isAlive && !info.get('durable_awaited_copies'))
       : !master.isAlive || master.isSuspected;
-    return isReplaced && !isOverdue ? (verdict.successor ?? []) : [];
+    // The nodes do not mark one without an address as failed.
+    return isReplaced && !isOverdue && (hasAddress(master) || master.isSuspected)
+      ? (verdict.successor ?? [])
+      : [];
   });
   const until =
     successors.length === stopped.length
@@ -51,6 +58,13 @@ function outage(scene: Scene): string {
   return isWhole
     ? `The ${isCluster ? 'cluster' : 'group'} accepts no writes${until}.`
     : `No writes are possible${where}${until}.`;
+}
+
+function isOnlyFull({ problem, answer, isSuspected }: Server): boolean {
+  return (
+    !isSuspected &&
+    (answer === null ? problem?.kind === 'full' : !takesClients(answer) && answer.write?.code === 'QUEUED')
+  );
 }
 
 /** Begins a sentence about a topology in which no master is known to refuse writes. */

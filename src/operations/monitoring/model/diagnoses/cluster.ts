@@ -13,6 +13,7 @@ import {
   type Scene,
 } from '../findings/rule.js';
 import { hasAddress, majorityOf, numberSetting, settingOf, type Server } from '../topology.js';
+import { keyCount } from '../writes.js';
 
 export const CLUSTER_DIAGNOSES: readonly Rule[] = [blockedBuses, copiedNodeFiles, lostNodeFiles, loneNodes];
 
@@ -90,7 +91,10 @@ function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
 function* lostNodeFiles(scene: Scene): Iterable<Observation> {
   for (const node of nodesIn(scene)) {
     if (node.isAlive || (hasAddress(node) && node.problem?.kind !== 'unexpected')) continue;
-    const hasSlots = scene.groups.some(({ master }) => master === node);
+    const group = scene.groups.find(({ master }) => master === node);
+    const hasCopy = group?.replicas.some(
+      ({ answer }) => answer === null || keyCount(answer.info, 'keys') > 0,
+    );
     yield {
       code: 'unreachable-address',
       severity: 'advice',
@@ -100,8 +104,8 @@ function* lostNodeFiles(scene: Scene): Iterable<Observation> {
       evidence: [fact(`the node ${node.id.slice(0, 8)} has an address`, false, 'CLUSTER NODES')],
       commands: [
         advice(
-          hasSlots
-            ? 'That id owns slots. Restart the node with its former directory and cluster-config-file, or promote one of its replicas.'
+          group !== undefined
+            ? `That id owns slots. Restart the node with its former directory and cluster-config-file${hasCopy === true ? ', or promote one of its replicas.' : '. No replica has any of their keys.'}`
             : 'Restart the node with its former directory and cluster-config-file, or add it again and run CLUSTER FORGET with that id at every node.',
         ),
       ],

@@ -5,11 +5,13 @@
 import type { Rule } from '../findings/rule.js';
 import { ADDRESS_DIAGNOSES } from './addresses.js';
 import { CLUSTER_DIAGNOSES } from './cluster.js';
+import { lostHistories } from './lost-history.js';
 import { REPLICATION_DIAGNOSES } from './replication.js';
 import { SENTINEL_FILE_DIAGNOSES } from './sentinel-files.js';
 import { SENTINEL_LOGIN_DIAGNOSES } from './sentinel-logins.js';
 
 export const DIAGNOSES: readonly Rule[] = [
+  lostHistories,
   ...SENTINEL_FILE_DIAGNOSES,
   ...SENTINEL_LOGIN_DIAGNOSES,
   ...REPLICATION_DIAGNOSES,

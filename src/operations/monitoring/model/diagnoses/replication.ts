@@ -150,10 +150,14 @@ function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
     if (answer.atMs - (answer.syncRejectedAtMs ?? -Infinity) < MAX_RETRY_GAP_MS) {
       yield {
         ...common,
-        title: 'A master keeps refusing a replica that has no masterauth',
+        title: answer.info.has('errorstat_WRONGPASS')
+          ? 'A master keeps refusing a replica, as with a wrong masterauth or masteruser'
+          : 'A master keeps refusing a replica that has no masterauth',
         reason: 'The master does not list a replica before its login, so its address is unknown.',
         evidence: [fact(`${master.address} accepts all its replicas`, false, 'INFO commandstats')],
-        commands: [advice('Set masterauth at the replicas whose log shows NOAUTH.')],
+        commands: [
+          advice('Check masterauth and masteruser at the replicas whose log shows NOAUTH or WRONGPASS.'),
+        ],
       };
     } else if (failedLogins.length > 0 && areSentinelsIn) {
       const hosts = enumerated([...new Set(failedLogins.map(({ host }) => host))]);

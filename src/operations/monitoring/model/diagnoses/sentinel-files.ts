@@ -14,7 +14,7 @@ import {
   type Scene,
 } from '../findings/rule.js';
 import { flagsOf, isLocalReplica, viewOf } from '../sentinel-views.js';
-import { compareAddresses, majorityOf } from '../topology.js';
+import { compareAddresses, majorityOf, type Server } from '../topology.js';
 import { effectsOfSentinels, sentinelGroups, watchersOf, type JudgedGroup } from './watchers.js';
 
 export const SENTINEL_FILE_DIAGNOSES: readonly Rule[] = [
@@ -99,7 +99,28 @@ function* monitoredReplicas(scene: Scene): Iterable<Observation> {
     if (wrong.length === 0 || group.limits.membersOnly) continue;
     const sentinels = wrong.map(({ sentinel }) => sentinel);
     const replicas = [...new Set(wrong.map(({ server }) => server))];
-    const followed = addressIn(replicas[0].info, 'master_host', 'master_port');
+    const followed = topOfChain(replicas[0], servers);
+    const explains = [
+      ...effectsOfSentinels(sentinels, group),
+      ...effectsAt(replicas, 'master-down', 'no-replica', 'no-persistence'),
+    ];
+    if (followed === null) {
+      yield {
+        code: 'wrong-master',
+        severity: 'at-risk',
+        title: 'The servers follow each other in a loop, so none is the master',
+        members: addressesOf(replicas),
+        reason: 'Writes get READONLY.',
+        evidence: replicas.map(isMaster),
+        commands: [
+          advice(
+            'Run REPLICAOF NO ONE at the server with the latest data. The others then lose the keys that it lacks.',
+          ),
+        ],
+        explains: [...explains, ...effectsAt(servers, 'broken-replication', 'disagreement')],
+      };
+      continue;
+    }
     yield {
       code: 'wrong-master',
       severity: 'at-risk',
@@ -108,12 +129,22 @@ function* monitoredReplicas(scene: Scene): Iterable<Observation> {
       reason: `Clients that ask ${wrong.length === 1 ? 'it' : 'them'} are sent to ${addressesOf(replicas).join(' or ')}, where their writes get READONLY.`,
       evidence: replicas.map(isMaster),
       commands: [advice(correction(group.name, followed))],
-      explains: [
-        ...effectsOfSentinels(sentinels, group),
-        ...effectsAt(replicas, 'master-down', 'no-replica', 'no-persistence'),
-      ],
+      explains,
     };
   }
+}
+
+/** The first address in a replica's chain of masters that is no known replica; null for a loop. */
+function topOfChain(replica: Server, servers: readonly Server[]): string | null {
+  const passed = new Set<Server>();
+  for (let server = replica; !passed.has(server);) {
+    passed.add(server);
+    const address = addressIn(server.info, 'master_host', 'master_port');
+    const next = servers.find((each) => each.address === address && isMaster(each).value === false);
+    if (next === undefined) return address;
+    server = next;
+  }
+  return null;
 }
 
 function* rivalMasters(scene: Scene): Iterable<Observation> {

@@ -105,7 +105,7 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
   const { master, replicas } = group;
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
-      .filter(({ isLinked }) => isLinked !== true)
+      .filter(({ isLinked, isAlive }) => isLinked !== true || !isAlive)
       .map((each) => blame(each, 'broken-replication', 'passwords-differ'));
   // Room for more clients would not end this outage.
   if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
@@ -228,8 +228,10 @@ function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame
   if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
-  const ofLink = blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file');
-  return group.electors === 'sentinels' ? [ofLink, blame(replica, 'disagreement')] : [ofLink];
+  const ofRole = group.electors === 'sentinels' ? (['disagreement'] as const) : [];
+  return [
+    blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file', ...ofRole),
+  ];
 }
 
 function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {

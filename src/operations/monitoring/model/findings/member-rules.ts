@@ -98,7 +98,9 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
         ...(isOdd && {
           title: 'A server has another password than the others',
           reason: 'It refuses the login of this command, which the others accept.',
-          commands: [shell.set(member, 'requirepass', PASSWORD)],
+          commands: [
+            shell.set(member, 'requirepass', { ...PASSWORD, meaning: 'the password of the others' }),
+          ],
         }),
       };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {

@@ -21,7 +21,8 @@ const differentConfigurations: GroupRule = function* (scene) {
   const differing = subjects.filter((subject) =>
     files.some(({ lines }) => lines.get(subject) !== files[0].lines.get(subject)),
   );
-  if (differing.length === 0) return;
+  // The finding about that setting names the members, and the flag that may be the cause.
+  if (differing.every((subject) => subject === 'setting maxmemory')) return;
   const camps = campsOf(files, ({ lines }) => differing.map((subject) => lines.get(subject)).join());
   const flag = differing.includes('setting maxmemory') ? ' --maxmemory counts as a line of the file.' : '';
   yield {
