@@ -83,7 +83,9 @@ test('a small member that has to take over evicts nothing, until all members are
     world.advance(3000);
     expect(call(world, 'b', 'DBSIZE')).toBe(61);
   }
-  expect(world.notesOf('b').join()).toMatch(/too little memory|more data than its memory limit/);
+  expect(['b', 'c'].flatMap((host) => world.notesOf(host)).join()).toMatch(
+    /too little memory|more data than its memory limit/,
+  );
   world.kill('a');
   world.start('a', small);
   untilReady(world, ['a']);

@@ -211,7 +211,7 @@ function lastResortOf(
       ...absent.map(({ name, machine }) => machine ?? name),
       ...unknown.map((name) => name.split('/')[0]),
     ]),
-  ];
+  ].sort();
   const [verb, fresh] =
     names.length === 1
       ? ['is', 'it with an empty data directory']
