@@ -228,10 +228,8 @@ function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame
   if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
-  const ofRole = group.electors === 'sentinels' ? (['disagreement'] as const) : [];
-  return [
-    blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file', ...ofRole),
-  ];
+  const ofLink = blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file');
+  return [group.electors === 'sentinels' ? { ...ofLink, codes: [...ofLink.codes, 'disagreement'] } : ofLink];
 }
 
 function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
