@@ -131,7 +131,7 @@ export class DocumentedRecovery {
     const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (removable !== undefined)
-      await this.removeFile(removable.split(':')[0], removable.split(' ').at(-1)!);
+      await this.removeFile(removable.split(/[:/ ]/)[0], removable.split(' ').at(-1)!);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);
     else if (jointList) await this.useList(jointList);
     else if (mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
