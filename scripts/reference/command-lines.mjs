@@ -8,7 +8,11 @@ export const SHARED_OPTIONS = {
   'TLS options': ['vedette status', '--tls', '--insecure'],
   'HTTP options': ['vedette proxy', '--http-bind', '--http-host'],
   'TLS listener options': ['vedette proxy', '--listen-cert', '--listen-cacert'],
+  'Local topology options': ['vedette up cluster', '--proxy-port', '--watch-port'],
 };
+
+/** The subcommands of these have few options of their own, so they get a list instead of a section each. */
+export const LISTED_SUBCOMMANDS = ['vedette group', 'vedette control', 'vedette migrate'];
 
 /** The page that explains a command. */
 export const PAGES = {

@@ -1,5 +1,12 @@
 /** Makes docs/reference/commands.md from the help of the executables. */
-import { EXIT_STATUSES, OTHER_EXECUTABLES, PAGES, SHARED_OPTIONS, VARIABLES } from './command-lines.mjs';
+import {
+  EXIT_STATUSES,
+  LISTED_SUBCOMMANDS,
+  OTHER_EXECUTABLES,
+  PAGES,
+  SHARED_OPTIONS,
+  VARIABLES,
+} from './command-lines.mjs';
 import { outputOf, subcommands } from './help-texts.mjs';
 import { code, GENERATED, table } from './markdown.mjs';
 
@@ -8,6 +15,7 @@ const MEMBER_ARGUMENT = 'member';
 
 const anchorOf = (title) => title.toLowerCase().replaceAll(' ', '-');
 const linkTo = (title, text = title) => `[${text}](#${anchorOf(title)})`;
+const parentOf = ({ name }) => name.replace(/ \S+$/, '');
 const isSameRow = (a, b) => a[0] === b[0] && a[1] === b[1];
 const block = (text) => `\`\`\`text\n${text}\n\`\`\``;
 
@@ -48,7 +56,6 @@ const hasRow = (rows, row) => rows.some((other) => isSameRow(row, other));
 
 /** Moves the options that all subcommands of a command have to that command. */
 function withCommonOptionsAtParents(commands) {
-  const parentOf = ({ name }) => name.replace(/ \S+$/, '');
   const commonOptionsOf = (name) => {
     const children = name === 'vedette' ? [] : commands.filter((each) => parentOf(each) === name);
     return children[0]?.options.filter((row) => children.every(({ options }) => hasRow(options, row))) ?? [];
@@ -64,7 +71,18 @@ function exitStatusOf(name) {
   return name in EXIT_STATUSES ? [`Exit status: ${EXIT_STATUSES[name]}.`] : [];
 }
 
-function sectionOf(command, sets) {
+/** A subcommand as an item of its parent's list, with its own arguments and options below it. */
+function itemOf(command) {
+  const { name, usage, description, options, remarks } = command;
+  const call = usage.replace(/^vedette \S+ /, '').replace(' [options]', '');
+  const rows = [...command.arguments.filter(([term]) => term !== MEMBER_ARGUMENT), ...options];
+  return [
+    [`- ${code(call)}:`, sentence(description), ...remarks.map(prose), ...exitStatusOf(name)].join(' '),
+    ...rows.map(([term, meaning]) => `  - ${code(term)}: ${prose(meaning)}`),
+  ].join('\n');
+}
+
+function sectionOf(command, sets, listed) {
   const { name, usage, description, options, remarks, isParent } = command;
   const used = sets.filter(({ rows }) => rows.every((row) => hasRow(options, row)));
   const own = [...command.arguments.filter(([term]) => term !== MEMBER_ARGUMENT), ...options].filter(
@@ -84,13 +102,19 @@ function sectionOf(command, sets) {
     ...(own.length > 0 ? [optionsTable(own)] : []),
     ...remarks.map((text) => (text.includes('\n  ') ? block(text) : prose(text))),
     ...exitStatusOf(name),
+    ...(listed.length > 0 ? ['Subcommands:', listed.map(itemOf).join('\n')] : []),
   ].join('\n\n');
 }
 
 export async function commandsPage() {
   const [, ...commands] = await subcommands();
   const shared = sharedOptionsOf(commands);
-  const sections = withCommonOptionsAtParents(commands).map((command) => sectionOf(command, shared));
+  const all = withCommonOptionsAtParents(commands);
+  const listedIn = ({ name }) =>
+    LISTED_SUBCOMMANDS.includes(name) ? all.filter((each) => parentOf(each) === name) : [];
+  const sections = all
+    .filter((command) => !LISTED_SUBCOMMANDS.includes(parentOf(command)))
+    .map((command) => sectionOf(command, shared, listedIn(command)));
   const others = Object.entries(OTHER_EXECUTABLES).map(([name, calls]) =>
     [`## ${name}`, ...calls.map((args) => block(outputOf(name, ...args))), ...exitStatusOf(name)].join(
       '\n\n',
