@@ -67,6 +67,7 @@ export class Proxy {
   ) {
     const knobs = knobsOf(platform);
     const complete = withDefaults(settings, knobs);
+    // Among other uses, this bounds the free buffers that the pool keeps for reuse.
     const plentyBytes = complete.maxTotalBytes / 8;
     this.context = {
       platform,

@@ -22,6 +22,7 @@ const CLUSTER_DESCRIPTORS = 32;
 const PORT_SHARE = 1 / 16;
 const SENTINEL_SHARE = 1 / 8;
 const MOST_PORT_CONNECTIONS = 1000;
+/** The proxy's buffers get this share of the machine's or container's memory, within the bounds below. */
 const PROXY_SHARE = 0.1;
 const LEAST_PROXY_BYTES = 32 * MIB;
 const MOST_PROXY_BYTES = 512 * MIB;

@@ -16,6 +16,7 @@ import { elementsOf } from '../reading/questions.js';
 import type { Survey } from '../reading/survey.js';
 import type { LargeKey, LargestKeys } from './load.js';
 
+/** A slice scans about so many keys, so that the replica's acknowledgements are not delayed for long. */
 const KEYS_PER_SLICE = 200;
 const MOST_KEYS = 20;
 
