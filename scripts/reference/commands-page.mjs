@@ -108,8 +108,8 @@ function sectionOf(command, sets, listed) {
 
 export async function commandsPage() {
   const [, ...commands] = await subcommands();
-  const shared = sharedOptionsOf(commands);
   const all = withCommonOptionsAtParents(commands);
+  const shared = sharedOptionsOf(all);
   const listedIn = ({ name }) =>
     LISTED_SUBCOMMANDS.includes(name) ? all.filter((each) => parentOf(each) === name) : [];
   const sections = all
