@@ -7,6 +7,8 @@
  *
  * The target of a move may have an outdated copy of a key. So while events are kept, a key of an imported slot expires only by a
  * command that the source has redirected, or after the move.
+ *
+ * A bound of a rank that the node does not know is left open.
  */
 import { KeyspaceEvents } from '../base/config/keyspace-events.js';
 import type { Entry } from '../data/keyspace/entry.js';

@@ -1,6 +1,8 @@
 /**
  * Bounds the time that a proxy spends on input in one turn of the event loop. Node would read megabytes from each of thousands of sockets
  * before it runs a timer, and the heartbeat of a member is such a timer.
+ *
+ * Shared links have a budget of their own.
  */
 import type { Connection, Platform } from '../base/platform/platform.js';
 

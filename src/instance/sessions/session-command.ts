@@ -1,4 +1,43 @@
-/** SESSION: the command that a proxy sends to a master. docs/internals/proxy.md describes the protocol. */
+/**
+ * SESSION: the command that a proxy sends to a master. docs/internals/proxy.md explains sessions, shared links, fences and the message
+ * backlog. A subcommand replies `OK` unless this list says otherwise.
+ *
+ * Sessions. A session belongs to the user who logged in. The other commands after OPEN have the numbers 1, 2, 3 and so on. After the
+ * replies to writes the master sends the line `@<count of the session's writes>`.
+ *
+ * - `VERSION 2`: the next session has references, `?` for a command that can be sent again, and a bulk error for a script that was
+ *   refused without an effect.
+ * - `VERSION 3`: the same, with reply tags. The proxy sends both, because a server refuses a version that it does not know.
+ * - `OPEN`: replies with a token and the connection's id.
+ * - `CONFIRM number`: the master drops the replies up to this command. No reply.
+ * - `END`: the master drops the session of this connection. No reply.
+ * - `RESUME token number`: replies with the last command that ran, the count of writes, and the replies after command `number`; or
+ *   with `NOSESSION`.
+ * - `FORGET token`: the master drops a session that has no connection.
+ *
+ * Links.
+ *
+ * - `LINKS id ...`: replies for each connection with `waiting`, `waiting queued` (in the run queue), `open <bytes received>`, `gone` or
+ *   `dismissed <reason>`.
+ * - `SHARES version`: tells whether SHARE would succeed. Frames have the versions 1 and 2.
+ * - `SHARE version name [run-id]`: frames follow in both directions. The name is a random token. Another process replies `WRONGNODE`.
+ * - `JOIN name index`: frames of subflow 1 or 2 of that link follow.
+ * - `UNSHARE name`: the server closes that link and its clients, if it still has them.
+ * - `WATCH address count [MASTER]`: this connection of the client at `address` gets the notices of stall-watch.ts, and its next `count`
+ *   commands are announced. With `MASTER` a replica of a durable group refuses its reads, because the proxy has missed a change of roles.
+ *
+ * Clusters.
+ *
+ * - `FENCE mark node-id`: opens this connection's fence, and its redirections end with the mark. Another node replies `WRONGNODE`.
+ * - `SHARDS 1`: tells whether the node guards scripts and knows `SCAN SLOTS`.
+ *
+ * Messages.
+ *
+ * - `LISTEN [PAUSED]`: this connection gets the notices of base/resp/message-notices.ts. With `PAUSED` it gets no message before REPLAY.
+ * - `CHECKPOINT id mark number`: the connection with this id and this mark of its fence gets the notice `@&number`.
+ * - `REPLAY place count`: sends the messages after that position for the current subscriptions, without the first `count`, and then
+ *   `OK`; or replies `NOMESSAGES` with the reason.
+ */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';

@@ -1,4 +1,15 @@
-/** The folder of a member: its own state in `member/`, and the files of its server. */
+/**
+ * The folder of a member: its own state in `member/`, and the files of its server.
+ *
+ * The files in `member/`:
+ *
+ * - `member.json`: the {@link MemberState}.
+ * - `addresses.txt`: the cached addresses of all names, which the servers read too.
+ * - `changes.json`: the ledger of users and settings, as an append-only file.
+ * - `sentinel.conf`: the announced master, its epoch, and the external replicas.
+ * - `witness.json`: a witness's vote.
+ * - `load-failure.txt`: why the server could not load its data.
+ */
 import * as v from 'valibot';
 import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
 import { dirname, join } from 'node:path';

@@ -3,6 +3,8 @@
  * it has probably given up, and has sent them again on a new connection or reported a failure.
  *
  * A client that only sends and closes looks the same. So its commands go on after a hand-over, and on a new link to the same server.
+ *
+ * A half-closed client still gets the replies to the commands that have run.
  */
 import { refusalOf } from '../commands/refusals.js';
 import type { Leg } from '../links/leg.js';

@@ -153,7 +153,10 @@ function insertedBy(edit: string, roomBytes: number): Buffer | null {
   return Buffer.from(`${FILLER_HEAD}${textBytes}\r\n${text}\r\n`, 'latin1');
 }
 
-/** The length of the last argument of a filler; null if no filler has this size. */
+/**
+ * A filler is the harmless command that a replica gets in place of a message. Returns the length of its last argument, or null if RESP
+ * cannot encode a filler of exactly this size. Such a message is stored whole.
+ */
 function fillerTextBytes(sizeBytes: number): number | null {
   for (let digits = 2, limit = 100; ; digits++, limit *= 10) {
     const textBytes = sizeBytes - FILLER_HEAD.length - digits - 4;

@@ -1,4 +1,11 @@
-/** Loads the hashes of Redis 8.10 whose names and values lie apart. They become ordinary hashes. */
+/**
+ * Loads the hashes of Redis 8.10 whose names and values lie apart. They become ordinary hashes.
+ *
+ * A snapshot defines each template once, after opcode 242: its id, the number of fields, and their names. Its hashes have the types
+ * 30 and 32, which name a template by its id (rdb/format.ts). The types 29 and 31 of DUMP carry the names themselves: 0 and a
+ * listpack, or 1, their number and a string for each. The id in the listpack of type 29 means nothing. Redis sends `HIMPORT SET` to
+ * its replicas as a RESTORE without a checksum.
+ */
 import type { Value } from '../../keyspace/value.js';
 import type { CompactElements } from '../../rdb/compact-elements.js';
 import { readListpack } from '../../rdb/compact-encodings.js';

@@ -1,6 +1,6 @@
 /**
  * `SCAN SLOTS slot place visited [options]`, which only a cluster's proxy can send. It lists keys in the order of their slots, so a scan goes on
- * wherever a slot is. docs/internals/proxy.md describes the protocol.
+ * wherever a slot is. The reply has the next slot, place and visited count, and the keys. A node redirects it like a command with keys.
  *
  * A place is 0 at the start of a slot. Inside a slot it has a position and the tag of the process for which that holds. A slot that moves key
  * by key has two passes: first at its owner, and then at its target.

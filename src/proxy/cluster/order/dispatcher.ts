@@ -3,6 +3,8 @@
  *
  * Parts leave in order. After a redirection, and after a change of the map, nothing leaves until all parts in flight have their
  * replies. The redirected parts then go first. A client loses nothing by this wait, because its replies come in order anyway.
+ *
+ * A part with ASKING travels alone.
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
