@@ -49,31 +49,43 @@ const CHANGE = [
 export const GATE = ['short', 'change'];
 
 export const PARTS = {
+  // The simulator finds each deliberate fault.
   mutations: ['simulation/mutations/'],
+  // Seeds with each pair of faults, the check that nothing keeps growing, and further cases for the verdicts and the advice of
+  // `vedette status`.
   seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds growth'),
+  // The gate's comparisons, also with Redis 7.0 and Valkey 9.1.
   // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
   oracles: [],
+  // Members of this checkout and of the last release in one group; it builds that release from git's history.
   upgrades: ['upgrade/'],
+  // Real members that are replaced, grow, shrink, fail, and have careless clients.
   procedures: within(
     'integration',
     'serve-procedures serve-containers serve-slips serve-clients majority load',
   ),
+  // Real processes among stock servers and client libraries, through restarts and renewed certificates.
   interoperability: within(
     'integration',
     'interoperability cluster-migration cluster-dialects listpack-borders',
     'sentinel-libraries script-clients log-resumption tls-renewal',
   ),
+  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette.
   mistakes: within('integration/mistakes', 'redis vedette'),
+  // Restores, MinIO and the faults of other providers.
   backups: within('integration/backup', 'drill places providers restore whole'),
+  // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
     'simulation/migration/migration',
     ...within('integration/migration', 'steps sharding other-sources'),
   ],
+  // Further cases of `up`, `control`, `compare` and the cluster manager.
   tools: within(
     'integration',
     'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
     'control-topologies compare-programs',
   ),
+  // The commands of the manual, as written.
   guides: [
     'simulation/guide',
     ...within(
@@ -83,11 +95,14 @@ export const PARTS = {
       'guides guards cluster-procedures durability-procedures own-application-guide',
     ),
   ],
+  // The package in Node for Windows.
   wine: ['integration/windows'],
+  // The packed package, other releases of Node, the workflow.
   installs: within(
     'integration',
     'package arguments node-releases oldest-node code-cache workflow missing-programs',
   ),
+  // Installations with the newest npm, pnpm, Yarn and Bun from the registry, so it can fail without a change.
   'package-managers': ['integration/package-managers'],
 };
 

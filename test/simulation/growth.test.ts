@@ -1,4 +1,9 @@
-/** Members, a sidecar and sentinels in virtual time go through rounds of client churn, failovers and reshardings, and nothing keeps growing. */
+/**
+ * Members, a sidecar and sentinels in virtual time go through rounds of client churn, failovers and reshardings, and nothing keeps
+ * growing.
+ *
+ * That applies to every collection and directory. A deliberate history needs a limit in the product, and an entry here.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { ClientConnection } from '../../src/client/connection.js';
 import { ScriptStore } from '../../src/proxy/script-store.js';

@@ -1,4 +1,11 @@
-/** Reads the files in which the member's server tells why it does not answer, and kills a server that stays stuck in a command. */
+/**
+ * Reads the files in which the member's server tells why it does not answer, and kills a server that stays stuck in a command.
+ * A watchdog thread in the server writes the name of that command.
+ *
+ * A stuck master is killed soon after it has been replaced, or after `--busy-timeout`. Without a busy timeout it is also killed if
+ * it cannot be replaced, because all clients wait. Any other stuck server gets longer. One that is replaying writes is spared,
+ * because a restart would repeat them. times.ts has the durations.
+ */
 import { join } from 'node:path';
 import {
   parsePulse,

@@ -1,4 +1,8 @@
-/** Declares the tests in which an operator follows the advice of `vedette status` in random broken states. */
+/**
+ * Declares the tests in which an operator follows the advice of `vedette status` in random broken states.
+ *
+ * Following the advice must improve the verdict, and lose no key without a warning.
+ */
 import { appendFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { SEED } from '../../support/fixed-seeds.js';
