@@ -1,6 +1,5 @@
 /** Takes a client's commands in order, and decides what each becomes: a part for one slot, several parts, a job, or a reply of the proxy. */
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { encodeCommand } from '../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
 import { streamEndsIn } from '../commands/stream-ends.js';
@@ -11,7 +10,7 @@ import { ALL_SHARDS, type Handler } from './commands/all-shards.js';
 import { CONNECTIONS } from './commands/connections.js';
 import { changeIdentity, changeTracking } from './commands/identity.js';
 import { Job, NO_COMMAND, type Routing } from './commands/job.js';
-import { isScript, NO_SLOT, slotOf, slotOfPlainCommand } from './commands/keys.js';
+import { isScript, NO_SLOT, routedWordCount, slotOf, slotOfPlainCommand } from './commands/keys.js';
 import { Listening } from './commands/listening.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
@@ -41,6 +40,7 @@ const RESET = encodeReply('+RESET');
 
 interface Command {
   readonly number: number;
+  /** At most {@link routedWordCount}. */
   readonly args: readonly string[];
   readonly kind: Kind;
   /** In lower case. The full name has the subcommand too. */
@@ -124,7 +124,7 @@ export class Router {
   private take(number: number): boolean {
     const { queue, transactions, routing } = this;
     const kind = queue.kindOf(number);
-    const args = kind === Kind.Empty ? [''] : argumentsOf(queue.bytesOf(number));
+    const args = kind === Kind.Empty ? [''] : argumentsOf(queue.bytesOf(number), routedWordCount(kind));
     const name = toLowerAscii(args[0]);
     const fullName = CONTAINERS.has(name) && args.length > 1 ? `${name}|${toLowerAscii(args[1])}` : name;
     const command = { number, args, kind, name, fullName };
@@ -153,7 +153,7 @@ export class Router {
   }
 
   /** The reply to a command that goes to no server. */
-  private refusalOf({ args, kind, name, fullName }: Command): Buffer | null {
+  private refusalOf({ number, args, kind, name, fullName }: Command): Buffer | null {
     if (this.isOnlySubscriber && kind !== Kind.Subscription && kind !== Kind.Quit && kind !== Kind.Reset) {
       if (name === 'ping' && args.length < 3) return aggregate([bulk('pong'), bulk(args[1] ?? '')]);
       return errorReply(
@@ -163,7 +163,8 @@ export class Router {
     if (kind === Kind.Reserved) return RESERVED_COMMAND;
     if (CLUSTER_COMMANDS.has(name)) return NO_CLUSTER;
     if (NODE_COMMANDS.has(fullName)) return needsOneNode(fullName);
-    if (isScript(name)) return screenScript(this.routing, name, args, slotOf(name, args, kind));
+    if (isScript(name))
+      return screenScript(this.routing, name, this.queue.bytesOf(number), slotOf(name, args, kind));
     return kind === Kind.Select && args.length === 2 && /^-?[1-9][0-9]{0,8}$/.test(args[1])
       ? NO_DATABASE
       : null;
@@ -271,7 +272,11 @@ export class Router {
       return transactions.refuse(number, notInTransaction(fullName));
     // The other shards get such a script before its first call.
     if (refusal !== undefined && kind !== Kind.ScriptLoad) return transactions.refuse(number, refusal);
-    transactions.add(number, { bytes: encodeCommand(args), kind }, slotOf(name, args, kind));
+    transactions.add(
+      number,
+      { bytes: Buffer.from(this.queue.bytesOf(number)), kind },
+      slotOf(name, args, kind),
+    );
   }
 
   /** The servers always reply, and the proxy drops the replies. */

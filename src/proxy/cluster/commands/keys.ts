@@ -58,6 +58,12 @@ export function slotOf(name: string, args: readonly string[], kind: Kind): numbe
   return index < 0 ? NO_SLOT : keySlot(args[index]);
 }
 
+/** The words that decide the route of a command. A message and the values of a script may be long, and need not become strings. */
+export function routedWordCount(kind: Kind): number {
+  if (kind === Kind.Publish) return 2;
+  return kind === Kind.ScriptCall || kind === Kind.Eval || kind === Kind.ReadOnlyEval ? 4 : Infinity;
+}
+
 export function isScript(name: string): boolean {
   return SCRIPTS.has(name);
 }

@@ -11,6 +11,7 @@ import {
   slotOfPattern,
 } from '../../../base/resp/all-shard-calls.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
+import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorReply } from '../../own-replies.js';
 import type { ScriptStore } from '../../script-store.js';
 import type { Routing } from './job.js';
@@ -29,15 +30,12 @@ const MOST_DIGESTS = 10_000;
 const sources = new WeakMap<ScriptStore, Map<string, string | number>>();
 
 /** The error for an EVAL or one of its relatives; null if it may be sent. @param slot that of its first key; negative without one */
-export function screenScript(
-  routing: Routing,
-  name: string,
-  args: readonly string[],
-  slot: number,
-): Buffer | null {
+export function screenScript(routing: Routing, name: string, command: Buffer, slot: number): Buffer | null {
   const { map } = routing;
   const shard = slot < 0 ? map.messageShard : map.owners.of(slot);
-  if (shard?.knowsProxies === true || !name.startsWith('eval') || args.length < 3) return null;
+  if (shard?.knowsProxies === true || !name.startsWith('eval')) return null;
+  const args = argumentsOf(command);
+  if (args.length < 3) return null;
   const source = name.startsWith('evalsha') ? sourceOf(routing, toLowerAscii(args[1])) : args[1];
   if (source === null || map.masters.length === 1) return null;
   const values = args.slice(3 + Number(args[2]));
