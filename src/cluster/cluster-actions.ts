@@ -2,6 +2,7 @@
  * The interface between CLUSTER's subcommands and the node. The subcommand has checked its arguments. The node saves
  * each change before it tells another node or the client.
  */
+import type { Payload } from '../base/resp/payload.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/history.js';
 import type { GroupConfirmation } from './group-confirmation.js';
@@ -87,7 +88,7 @@ export interface ClusterActions {
   failureReportsAbout(node: KnownNode): number;
 
   /** Sends a message to the other nodes for their subscribers; `sharded`: only to the nodes of this shard. */
-  publish(channel: string, message: string, sharded: boolean): void;
+  publish(channel: string, message: Payload, sharded: boolean): void;
 
   readonly links: Iterable<LinkReport>;
   readonly messageCounts: MessageCounts;

@@ -89,6 +89,7 @@ export class Cluster implements BusHandler {
     this.context = context;
     this.scheduler = new WorkScheduler(platform, clock, () => this.runDue());
     this.bus = new Bus({
+      buffers: server.buffers,
       network: server.tls.clusterNetwork,
       timers,
       nowMs: () => context.nowMs,

@@ -2,12 +2,14 @@
  * Sends messages on the bus: builds the header from this node's view, counts messages, and holds each one until the
  * binding changes that it tells of are on disk.
  */
+import type { Payload } from '../base/resp/payload.js';
+import { SharedBuffer, type BufferSource } from '../base/resp/shared-buffer.js';
 import type { NodeId } from '../failover/identity.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Randomness } from '../base/platform/platform.js';
 import type { Bus } from './bus/bus.js';
-import { encodeMessage } from './bus/encoder.js';
+import { encodeMessage, lengthWithoutExtensions } from './bus/encoder.js';
 import type { BusLink } from './bus/link.js';
 import {
   MESSAGE_TYPES,
@@ -45,6 +47,7 @@ export class MessageCounter {
 }
 
 export interface MessengerParts {
+  readonly buffers: BufferSource;
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly suspicions: NodeSuspicions;
@@ -180,7 +183,7 @@ export class Messenger {
   }
 
   /** Sends a PUBLISH to all nodes, or an SPUBLISH to the nodes of this shard. */
-  publish(channel: string, message: string, sharded: boolean): void {
+  publish(channel: string, message: Payload, sharded: boolean): void {
     if (!sharded) {
       this.broadcast({ type: 'publish', channel, message });
       return;
@@ -220,11 +223,14 @@ export class Messenger {
     onSent: () => void = () => undefined,
   ): void {
     if (links.length === 0) return;
-    const { context, bus } = this.parts;
-    const bytes = encodeMessage({ header: this.header(body, isForced), body });
+    const { context, bus, buffers } = this.parts;
+    const isLong = 'message' in body && body.message.length >= buffers.minSharedBytes;
+    const shared = isLong ? SharedBuffer.allocate(buffers, lengthWithoutExtensions(body)) : null;
+    const bytes = encodeMessage({ header: this.header(body, isForced), body }, shared?.bytes);
     for (let count = links.length; count > 0; count--) this.sent.count(body.type);
     const write = (): void => {
-      for (const link of links) bus.send(link, bytes);
+      for (const link of links) bus.send(link, bytes, shared);
+      shared?.release();
       onSent();
     };
     // A node whose log hangs serves no client. It is silent as a Redis node would be, so that the others replace it.

@@ -10,6 +10,7 @@
  *
  * A bound of a rank that the node does not know is left open.
  */
+import type { Payload } from '../base/resp/payload.js';
 import { KeyspaceEvents } from '../base/config/keyspace-events.js';
 import type { Entry } from '../data/keyspace/entry.js';
 import { keySlot } from '../base/resp/key-slot.js';
@@ -27,7 +28,7 @@ export class NodeMessaging implements ClusterMessaging {
     private readonly actions: ClusterActions,
   ) {}
 
-  publish(channel: string, message: string, sharded: boolean): void {
+  publish(channel: string, message: Payload, sharded: boolean): void {
     this.actions.publish(channel, message, sharded);
   }
 

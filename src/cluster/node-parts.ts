@@ -113,6 +113,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     slotIndex,
   });
   const messenger = new Messenger({
+    buffers: server.buffers,
     logStall: server.logStall,
     context,
     group: replication.group,
@@ -238,6 +239,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   });
   const handOver = new HandOver({ server, context, bus, replication, messenger, manualFailover, scheduler });
   const receiver = new Receiver({
+    buffers: server.buffers,
     context,
     bus,
     pubsub,

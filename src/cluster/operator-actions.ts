@@ -1,4 +1,5 @@
 /** Carries out the actions that the CLUSTER commands request: changes to slots, roles and members, and queries. */
+import type { Payload } from '../base/resp/payload.js';
 import { toNodeId } from '../failover/identity.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/history.js';
@@ -296,7 +297,7 @@ export class OperatorActions implements ClusterActions {
     return this.parts.detector.reportsAbout(node);
   }
 
-  publish(channel: string, message: string, sharded: boolean): void {
+  publish(channel: string, message: Payload, sharded: boolean): void {
     this.parts.messenger.publish(channel, message, sharded);
   }
 

@@ -2,6 +2,7 @@
  * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
  * message. The order of the steps is Redis's.
  */
+import type { BufferSource } from '../base/resp/shared-buffer.js';
 import { Origin, type PubSub } from '../engine/server/pubsub.js';
 import type { Bus } from './bus/bus.js';
 import { decodeMessage, type Decoded } from './bus/decoder.js';
@@ -33,6 +34,7 @@ import type { ShardRole } from './shard-elections/shard-role.js';
 const MAX_WARNINGS = 1000;
 
 export interface ReceiverParts {
+  readonly buffers: BufferSource;
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly pubsub: PubSub;
@@ -60,7 +62,7 @@ export class Receiver {
 
   /** @param bytes one whole message, which is valid only during the call */
   receive(link: BusLink, bytes: Buffer): void {
-    const decoded = decodeMessage(bytes);
+    const decoded = decodeMessage(bytes, this.parts.buffers.minSharedBytes);
     if (decoded.outcome !== 'message') {
       this.handleInvalid(link, decoded);
       return;

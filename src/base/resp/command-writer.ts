@@ -7,6 +7,7 @@ import {
   writeInteger,
   writeLineEnd,
 } from './number-bytes.js';
+import { copyPayload, type Payload } from './payload.js';
 import { Request } from './request.js';
 import { LONGEST_BUFFER_BYTES } from './string-limits.js';
 import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
@@ -51,6 +52,14 @@ export class CommandWriter {
     const at = this.beginArgument(end - start);
     copyBytes(source, start, this.buffer, at, end - start);
     this.length = writeLineEnd(this.buffer, at + end - start);
+    return this;
+  }
+
+  /** One argument of two parts. */
+  prefixed(prefix: string, payload: Payload): this {
+    const at = this.beginArgument(prefix.length + payload.length);
+    const { buffer } = this;
+    this.length = writeLineEnd(buffer, copyPayload(payload, buffer, writeLatin1(buffer, at, prefix)));
     return this;
   }
 

@@ -1,5 +1,5 @@
 /**
- * The signs of the lines `@<sign>...` between the messages for a proxy's subscriber. docs/internals/proxy.md describes them.
+ * The signs of the lines `@<sign>...` between the messages for a proxy's subscriber.
  * A sign precedes the digits in ASCII, because the proxy takes other lines for counts of writes.
  */
 

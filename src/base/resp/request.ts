@@ -7,6 +7,7 @@
 import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from './byte-ranges.js';
 import { doubleIn, integerIn, LONGEST_INTEGER } from './number-bytes.js';
 import { parseInt64 } from './numbers.js';
+import { payloadIn, type Payload } from './payload.js';
 import { sliceBytes } from './short-bytes.js';
 import { LONGEST_STRING_BYTES } from './string-limits.js';
 import type { SharedBuffer } from './shared-buffer.js';
@@ -182,6 +183,11 @@ export class Request {
 
   text(index: number): string {
     return sliceBytes(this.buffer, this.startOf(index), this.lengthOf(index));
+  }
+
+  /** An argument as the content of a message. It stays in the buffer if it has at least `minRangeBytes`. */
+  payload(index: number, minRangeBytes: number): Payload {
+    return payloadIn(this.buffer, this.startOf(index), this.endOf(index), minRangeBytes, this.shared);
   }
 
   /** The arguments from an index on as strings. */

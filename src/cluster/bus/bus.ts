@@ -4,6 +4,7 @@
  *
  * All messages for a link in one turn of the event loop leave in one write at the end of the turn.
  */
+import type { BufferSource, SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { Connection, Network, Timer, Timers } from '../../base/platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
@@ -31,6 +32,7 @@ export interface BusHandler {
 }
 
 export interface BusParts {
+  readonly buffers: BufferSource;
   readonly network: Network;
   readonly timers: Timers;
   readonly nowMs: () => number;
@@ -79,7 +81,7 @@ export class Bus implements BusLinkHandler {
     this.retries.get(node)?.cancel();
     this.retries.delete(node);
     const { network, nowMs, sourceAddress } = this.parts;
-    const link = new BusLink('to', node, nowMs(), this);
+    const link = new BusLink('to', node, nowMs(), this, this.parts.buffers);
     this.outgoing.set(node, link);
     node.isLinked = true;
     const source = sourceAddress();
@@ -126,9 +128,9 @@ export class Bus implements BusLinkHandler {
   }
 
   /** Sends a message at the end of this turn at the latest. */
-  send(link: BusLink, bytes: Buffer): void {
+  send(link: BusLink, bytes: Buffer, shared: SharedBuffer | null = null): void {
     if (!link.isOpen) return;
-    link.send(bytes);
+    link.send(bytes, shared);
     this.flushLater(link);
   }
 
@@ -168,7 +170,7 @@ export class Bus implements BusLinkHandler {
     }
     connection.setNoDelay(true);
     connection.setKeepAlive(this.parts.keepAliveSeconds());
-    const link = new BusLink('from', null, this.parts.nowMs(), this);
+    const link = new BusLink('from', null, this.parts.nowMs(), this, this.parts.buffers);
     connection.handler = link;
     link.attach(connection);
     this.incoming.add(link);

@@ -6,6 +6,7 @@
  * an epoch or an offset out of range is refused and logged: a node that adopted the epoch could never hold an
  * election again. Reference: the bus of Redis Cluster 7.2.
  */
+import { payloadIn } from '../../base/resp/payload.js';
 import { LAST_EPOCH, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
 import { SLOT_BITMAP_BYTES } from '../view/slots.js';
@@ -61,8 +62,9 @@ const HUMAN_NAME_FORM = /^[^!#$%&()*+:;<>?@[\]^{|}~ ,="\\\x00-\x1f\x7f]*$/;
 /**
  * @param bytes one whole message, at least as long as a header. The bitmaps in the result are views of these bytes: a
  * caller that keeps one must copy it
+ * @param minRangeBytes a published message of this size stays in the bytes too
  */
-export function decodeMessage(bytes: Buffer): Decoded {
+export function decodeMessage(bytes: Buffer, minRangeBytes = Infinity): Decoded {
   if (bytes.readUInt16BE(HeaderAt.version) !== PROTOCOL_VERSION) return { outcome: 'other-version' };
   const typeNumber = bytes.readUInt16BE(HeaderAt.type);
   const type: MessageType | undefined = MESSAGE_TYPES[typeNumber];
@@ -75,7 +77,7 @@ export function decodeMessage(bytes: Buffer): Decoded {
   const header = readHeader(bytes);
   if (typeof header === 'string') return { outcome: 'refused', reason: header };
   const unknownExtensions: number[] = [];
-  const body = readBody(bytes, type, unknownExtensions);
+  const body = readBody(bytes, type, unknownExtensions, minRangeBytes);
   if (typeof body === 'string') return { outcome: 'refused', reason: body };
   return { outcome: 'message', message: { header, body }, unknownExtensions };
 }
@@ -158,7 +160,12 @@ function shardElectionsIn(ownFlags: number): MessageHeader['shardElections'] {
   return (ownFlags & OwnFlag.leadsShard) === 0 ? 'supported' : 'leading';
 }
 
-function readBody(bytes: Buffer, type: MessageType, unknownExtensions: number[]): MessageBody | string {
+function readBody(
+  bytes: Buffer,
+  type: MessageType,
+  unknownExtensions: number[],
+  minRangeBytes: number,
+): MessageBody | string {
   switch (type) {
     case 'ping':
     case 'pong':
@@ -178,7 +185,7 @@ function readBody(bytes: Buffer, type: MessageType, unknownExtensions: number[])
       return {
         type,
         channel: bytes.latin1Slice(channelAt, messageAt),
-        message: bytes.latin1Slice(messageAt, bytes.length),
+        message: payloadIn(bytes, messageAt, bytes.length, minRangeBytes),
       };
     }
     case 'update': {

@@ -1,4 +1,5 @@
 /** Encodes messages of the bus. decoder.ts is the counterpart. */
+import { copyPayload } from '../../base/resp/payload.js';
 import type { NodeId } from '../../failover/identity.js';
 import {
   EXTENSION_HEADER_BYTES,
@@ -26,11 +27,18 @@ import {
   type MessageHeader,
 } from './message.js';
 
-/** The message in a new buffer. */
-export function encodeMessage({ header, body }: Message): Buffer {
+/** The length of a message without its extensions. */
+export function lengthWithoutExtensions(body: MessageBody): number {
+  return HEADER_BYTES + payloadBytes(body);
+}
+
+/** @param room gets the message; by default a new buffer */
+export function encodeMessage({ header, body }: Message, room?: Buffer): Buffer {
   const extensions = 'extensions' in body ? encodeExtensions(body.extensions) : [];
+  const length = lengthWithoutExtensions(body) + totalLength(extensions);
   // From Node's pool, because memory of its own costs more than the rest of a PUBLISH.
-  const bytes = Buffer.allocUnsafe(HEADER_BYTES + payloadBytes(body) + totalLength(extensions)).fill(0);
+  const bytes = room?.subarray(0, length) ?? Buffer.allocUnsafe(length);
+  bytes.fill(0, 0, 'message' in body ? HEADER_BYTES : length);
   writeHeader(bytes, header);
   bytes.writeUInt16BE(typeNumberOf(body.type), HeaderAt.type);
   writePayload(bytes, body);
@@ -112,7 +120,7 @@ function writePayload(bytes: Buffer, body: MessageBody): void {
       bytes.writeUInt32BE(body.channel.length, HEADER_BYTES);
       bytes.writeUInt32BE(body.message.length, HEADER_BYTES + 4);
       bytes.latin1Write(body.channel, HEADER_BYTES + PUBLISH_HEAD_BYTES);
-      bytes.latin1Write(body.message, HEADER_BYTES + PUBLISH_HEAD_BYTES + body.channel.length);
+      copyPayload(body.message, bytes, HEADER_BYTES + PUBLISH_HEAD_BYTES + body.channel.length);
       return;
     }
     case 'update':

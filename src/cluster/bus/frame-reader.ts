@@ -1,23 +1,29 @@
 /**
  * Cuts the stream of a bus connection into messages.
  *
- * It reads only the start of each message. It buffers received bytes and allocates nothing for an announced length.
+ * It reads only the start of each message. It takes memory in proportion to the received bytes, not to an announced length.
  * After bytes that are not a message, or an announced length above the limit, the stream is unusable.
  */
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { UNSHARED_BUFFERS } from '../../base/resp/shared-buffer.js';
 import { HEADER_BYTES, HeaderAt, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES, SIGNATURE } from './layout.js';
 import { MESSAGE_TYPES } from './message.js';
 
 /** Up to the type, which decides the greatest length of a message. */
 const HEAD_BYTES = HeaderAt.type + 2;
 const SIGNATURE_NUMBER = Buffer.from(SIGNATURE, 'latin1').readUInt32BE(0);
-const NOTHING = Buffer.alloc(0);
+/** The buffer of an incomplete message is at most so many times as large as the received bytes. */
+const RESERVE_FACTOR = 8;
 
 export class FrameReader {
-  private parts: Buffer[] = [];
-  private partsBytes = 0;
-  /** The length of the incomplete message; 0: its head has not arrived. */
-  private wantedBytes = 0;
+  /** The received bytes of an incomplete message. */
+  heldBytes = 0;
+  private partial = NO_BYTES;
+  /** The length of that message; {@link HEAD_BYTES} until its head has arrived. */
+  private wantedBytes = HEAD_BYTES;
   private isBroken = false;
+
+  constructor(private readonly memory = UNSHARED_BUFFERS) {}
 
   /**
    * Adds received bytes.
@@ -25,46 +31,50 @@ export class FrameReader {
    * @returns false if the bytes are not messages: the caller must close the connection
    */
   push(chunk: Buffer, onMessage: (bytes: Buffer) => boolean): boolean {
-    if (this.isBroken) return false;
-    this.parts.push(chunk);
-    this.partsBytes += chunk.length;
-    if (this.wantedBytes > this.partsBytes) {
-      this.keepRest();
-      return true;
-    }
-    let rest = this.parts.length === 1 ? chunk : Buffer.concat(this.parts);
-    this.parts = [];
-    this.partsBytes = 0;
-    this.wantedBytes = 0;
-    while (rest.length >= HEAD_BYTES) {
-      const length = lengthOf(rest);
-      if (length === null) {
-        this.isBroken = true;
-        return false;
+    for (let rest = chunk; rest.length > 0 && !this.isBroken;) {
+      if (this.heldBytes === 0 && rest.length >= HEAD_BYTES && !this.readHead(rest)) break;
+      const piece = rest.subarray(0, this.wantedBytes - this.heldBytes);
+      rest = rest.subarray(piece.length);
+      const bytes = piece.length === this.wantedBytes ? piece : this.collect(piece);
+      if (bytes.length < this.wantedBytes) break;
+      if (this.wantedBytes === HEAD_BYTES) {
+        this.readHead(bytes);
+        continue;
       }
-      if (rest.length < length) {
-        this.wantedBytes = length;
-        break;
-      }
-      const message = rest.subarray(0, length);
-      rest = rest.subarray(length);
-      if (!onMessage(message)) return true;
+      const goesOn = onMessage(bytes);
+      this.replacePartial(NO_BYTES);
+      this.heldBytes = 0;
+      this.wantedBytes = HEAD_BYTES;
+      if (!goesOn) break;
     }
-    this.parts = rest.length === 0 ? [] : [rest];
-    this.partsBytes = rest.length;
-    this.keepRest();
-    return true;
+    return !this.isBroken;
   }
 
-  /** The received bytes of an incomplete message. */
-  get heldBytes(): number {
-    return this.partsBytes;
+  /** Returns false if no message begins with these bytes. */
+  private readHead(bytes: Buffer): boolean {
+    const length = lengthOf(bytes);
+    if (length === null) this.isBroken = true;
+    else this.wantedBytes = length;
+    return length !== null;
   }
 
-  /** Copies the last chunk, because the connection reuses its buffer. */
-  private keepRest(): void {
-    const last = this.parts.pop() ?? NOTHING;
-    if (last.length > 0) this.parts.push(Buffer.from(last));
+  /** Copies a piece, because the connection reuses its buffer. Returns all bytes of the message so far. */
+  private collect(piece: Buffer): Buffer {
+    const neededBytes = this.heldBytes + piece.length;
+    if (neededBytes > this.partial.length) {
+      let sizeBytes = this.wantedBytes;
+      while (sizeBytes > RESERVE_FACTOR * neededBytes) sizeBytes = Math.ceil(sizeBytes / RESERVE_FACTOR);
+      const larger = this.memory.allocate(sizeBytes);
+      this.partial.copy(larger, 0, 0, this.heldBytes);
+      this.replacePartial(larger);
+    }
+    this.heldBytes += piece.copy(this.partial, this.heldBytes);
+    return this.partial.subarray(0, neededBytes);
+  }
+
+  private replacePartial(buffer: Buffer): void {
+    if (this.partial !== NO_BYTES) this.memory.free(this.partial);
+    this.partial = buffer;
   }
 }
 

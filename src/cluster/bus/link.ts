@@ -5,7 +5,10 @@
  * together. Messages that were sent before the connection was established follow the one that the handler sends in
  * `onConnected`.
  */
+import { pushAll } from '../../base/platform/arrays.js';
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
+import { writeAll } from '../../base/platform/write-all.js';
+import { releaseAll, UNSHARED_BUFFERS, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { KnownNode } from '../view/node.js';
 import { FrameReader } from './frame-reader.js';
 import { MAX_MESSAGE_BYTES } from './layout.js';
@@ -29,8 +32,8 @@ export class MessageJoiner {
   private messages: readonly Buffer[] = [];
   private joined: Buffer | null = null;
 
+  /** Always a copy. */
   join(messages: readonly Buffer[]): Buffer {
-    if (messages.length === 1) return messages[0];
     const isSame =
       messages.length === this.messages.length && messages.every((bytes, at) => bytes === this.messages[at]);
     if (!isSame || this.joined === null) this.joined = Buffer.concat(messages);
@@ -45,16 +48,21 @@ export class BusLink implements ConnectionHandler {
   isConnected: boolean;
   private connection: Connection | null = null;
   private isClosed = false;
-  private readonly reader = new FrameReader();
+  private readonly reader: FrameReader;
   private queue: Buffer[] = [];
   private queuedBytes = 0;
+  /** The shared buffers of the queued messages, and those that the connection may still read. */
+  private readonly queuedHolds: SharedBuffer[] = [];
+  private readonly sentHolds: SharedBuffer[] = [];
 
   constructor(
     readonly direction: 'to' | 'from',
     node: KnownNode | null,
     readonly createdAtMs: number,
     private readonly handler: BusLinkHandler,
+    memory = UNSHARED_BUFFERS,
   ) {
+    this.reader = new FrameReader(memory);
     this.node = node;
     this.isConnected = direction === 'from';
   }
@@ -86,10 +94,11 @@ export class BusLink implements ConnectionHandler {
     return !this.isClosed;
   }
 
-  /** Queues a message for the next {@link BusLink.flush}. */
-  send(bytes: Buffer): void {
+  /** Queues a message for the next {@link BusLink.flush}. @param shared the buffer of the bytes, if it is reused */
+  send(bytes: Buffer, shared: SharedBuffer | null = null): void {
     if (this.isClosed) return;
-    this.queue.push(bytes);
+    if (shared !== null && this.isConnected) this.queuedHolds.push(shared.hold());
+    this.queue.push(shared === null || this.isConnected ? bytes : Buffer.from(bytes));
     this.queuedBytes += bytes.length;
     if (this.isConnected) return;
     while (this.queuedBytes > MAX_WAITING_BYTES) this.queuedBytes -= this.queue.shift()?.length ?? 0;
@@ -97,11 +106,18 @@ export class BusLink implements ConnectionHandler {
 
   /** Writes the queued messages at once, if the link is connected. */
   flush(joiner = new MessageJoiner()): void {
-    const { queue } = this;
-    if (this.isClosed || !this.isConnected || queue.length === 0) return;
+    const { queue, queuedHolds, connection } = this;
+    if (this.isClosed || !this.isConnected || connection === null || queue.length === 0) return;
     this.queue = [];
     this.queuedBytes = 0;
-    this.connection?.write(joiner.join(queue));
+    if (queuedHolds.length === 0) return connection.write(queue.length === 1 ? queue[0] : joiner.join(queue));
+    // A congested connection may never drain completely, so it gets a copy.
+    if (connection.bufferedBytes > 0) connection.write(joiner.join(queue));
+    else {
+      writeAll(connection, queue);
+      if (connection.bufferedBytes > 0) pushAll(this.sentHolds, queuedHolds.splice(0));
+    }
+    releaseAll(queuedHolds);
   }
 
   /** Closes at once, without a call of `onClosed`. */
@@ -110,6 +126,7 @@ export class BusLink implements ConnectionHandler {
     this.isClosed = true;
     this.queue = [];
     this.queuedBytes = 0;
+    releaseAll(this.queuedHolds);
     this.connection?.destroy();
   }
 
@@ -136,13 +153,16 @@ export class BusLink implements ConnectionHandler {
     this.lose();
   }
 
-  onDrain(): void {}
+  onDrain(): void {
+    releaseAll(this.sentHolds);
+  }
 
   onEnd(): void {
     this.lose();
   }
 
   onClose(error: Error | null): void {
+    releaseAll(this.sentHolds);
     this.lose(error);
   }
 

@@ -1,6 +1,7 @@
 /**
  * The messages of the cluster bus in decoded form. Reference: the bus of Redis Cluster 7.2.
  */
+import type { Payload } from '../../base/resp/payload.js';
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
 import type { ShardElections } from '../view/node.js';
@@ -120,7 +121,7 @@ export type GossipMessage = {
 export type MessageBody =
   | GossipMessage
   | { readonly type: 'fail'; readonly failed: NodeId }
-  | { readonly type: 'publish' | 'publishshard'; readonly channel: string; readonly message: string }
+  | { readonly type: 'publish' | 'publishshard'; readonly channel: string; readonly message: Payload }
   | { readonly type: 'auth-req' | 'auth-ack' | 'mfstart' | 'module' }
   | {
       readonly type: 'update';

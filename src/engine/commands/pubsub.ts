@@ -41,9 +41,9 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
  * all nodes get it through the cluster bus. The log does not keep it.
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
-  const { pubsub, cluster, propagation, pause } = client.server;
+  const { pubsub, cluster, propagation, pause, buffers } = client.server;
   const messageBytes = request.lengthOf(2);
-  // Each subscriber gets a copy. Short messages always pass, because those of sentinels must.
+  // The message counts once for each subscriber. Short messages always pass, because those of sentinels must.
   const receiversOfLong =
     messageBytes > SHORT_MESSAGE_BYTES ? pubsub.countReceivers(request.text(1), isSharded) : null;
   if (receiversOfLong !== null && !mayTake(client, messageBytes * receiversOfLong)) return;
@@ -55,7 +55,7 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   const channel = request.text(1);
   if (cluster === null && receiversOfLong === 0 && !pubsub.isObserved(channel))
     return client.reply.integer(0);
-  const message = request.text(2);
+  const message = request.payload(2, buffers.minSharedBytes);
   const origin = isKept ? Origin.Kept : Origin.Unkept;
   const receivers = isSharded
     ? pubsub.publishToShard(channel, message, origin)

@@ -1,3 +1,4 @@
+import type { Payload } from '../../base/resp/payload.js';
 import type { Entry } from '../../data/keyspace/entry.js';
 
 /**
@@ -6,7 +7,7 @@ import type { Entry } from '../../data/keyspace/entry.js';
  */
 export interface ClusterMessaging {
   /** Sends a message to the other nodes, or with `sharded` to those of this shard only. */
-  publish(channel: string, message: string, sharded: boolean): void;
+  publish(channel: string, message: Payload, sharded: boolean): void;
   /**
    * The text of a `RANK_NOTICE`. It orders this node's messages for a key or a shard channel among those of other shards.
    * @param key null for any slot of this node

@@ -3,6 +3,7 @@ import { BytesMap, type BytesSet } from '../../base/resp/bytes-map.js';
 import { isEventChannel } from '../../base/resp/event-channels.js';
 import { UNKEPT_NOTICE } from '../../base/resp/message-notices.js';
 import { matchesGlob } from '../../base/resp/glob.js';
+import { payloadText, type Payload } from '../../base/resp/payload.js';
 import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
 import { Subscriptions } from './clients/subscriptions.js';
@@ -112,8 +113,8 @@ export class PubSub {
    * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
    * deliveries.
    */
-  publish(channel: string, message: string, origin = Origin.Unkept): number {
-    if (this.observers.size > 0) this.observers.get(channel)?.(message);
+  publish(channel: string, message: Payload, origin = Origin.Unkept): number {
+    if (this.observers.size > 0) this.observers.get(channel)?.(payloadText(message));
     let receivers = 0;
     for (const client of this.channels.get(channel) ?? NO_CLIENTS) {
       if (deliver(client, 'message', null, channel, message, origin)) receivers++;
@@ -172,7 +173,7 @@ export class PubSub {
     return this.observers.has(channel);
   }
 
-  publishToShard(channel: string, message: string, origin: Origin): number {
+  publishToShard(channel: string, message: Payload, origin: Origin): number {
     const subscribers = this.shardChannels.get(channel) ?? NO_CLIENTS;
     for (const client of subscribers) deliver(client, 'smessage', null, channel, message, origin);
     return subscribers.size;
@@ -215,7 +216,7 @@ function deliver(
   word: Message['word'],
   pattern: string | null,
   channel: string,
-  text: string,
+  payload: Payload,
   origin: Origin,
 ): boolean {
   const { fence, listener } = client;
@@ -227,9 +228,10 @@ function deliver(
   const notice =
     origin === Origin.Kept ? takeRankNotice(listener, client.server.pubsub.kept?.rank ?? '') : UNKEPT_NOTICE;
   if (client.isReplying) {
+    const text = payloadText(payload);
     client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, notice));
   } else {
-    writeMessage(client, word, pattern, channel, text, notice);
+    writeMessage(client, word, pattern, channel, payload, notice);
   }
   return true;
 }

@@ -8,6 +8,8 @@
  *
  * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
  */
+import type { CommandWriter } from '../../base/resp/command-writer.js';
+import type { Payload } from '../../base/resp/payload.js';
 import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import { allocateBytes, copyBytes, withView } from '../../base/resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
@@ -140,6 +142,11 @@ export function propagateRecord(propagation: Propagation, record: string): void 
 
 export function recordCommand(record: string): string[] {
   return ['REPLCONF', 'CAPA', record];
+}
+
+/** Writes the command of {@link recordCommand} for a record of two parts. */
+export function writeRecord(writer: CommandWriter, head: string, rest: Payload): CommandWriter {
+  return writer.begin(3).text('REPLCONF').text('CAPA').prefixed(head, rest);
 }
 
 /** Encodes the states of one session. */

@@ -1,5 +1,6 @@
 /** Encoding of push messages. Their receivers are chosen in pubsub.ts and tracking.ts. */
 import { UNKEPT_NOTICE } from '../../../base/resp/message-notices.js';
+import type { Payload } from '../../../base/resp/payload.js';
 import type { Client } from './client.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 
@@ -20,7 +21,7 @@ export function writeMessage(
   word: Message['word'],
   pattern: string | null,
   channel: string,
-  text: string,
+  payload: Payload,
   notice: string | null,
 ): void {
   const { reply } = client;
@@ -31,7 +32,10 @@ export function writeMessage(
   reply.bulk(word);
   if (pattern !== null) reply.bulk(pattern);
   reply.bulk(channel);
-  reply.bulk(text);
+  if (typeof payload === 'string') reply.bulk(payload);
+  else if (payload.shared === null)
+    reply.bulkBuffer(payload.bytes, payload.start, payload.start + payload.length);
+  else reply.bulkShared(payload.shared, payload.start, payload.start + payload.length);
   if (channel === HELLO_CHANNEL) client.plainReplyBytes += reply.pendingBytes - pendingBytes;
   reply.isMuted = isMuted;
   client.scheduleFlush();

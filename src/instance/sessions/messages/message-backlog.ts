@@ -28,9 +28,12 @@ export interface Span {
 
 const MOST_MASTERS = 16;
 
-/** The text that carries a message which is no command of the stream: `message <p or s><rank> <length of the channel> <channel><text>`. */
-export function messageRecord({ isSharded, rank, channel, text }: KeptMessage): string {
-  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : 'p'}${rank} ${channel.length} ${channel}${text}`;
+/**
+ * A message that is no command of the stream travels as the record `message <p or s><rank> <length of the channel> <channel><text>`.
+ * This is the part before the text.
+ */
+export function messageRecordHead(isSharded: boolean, rank: string, channel: string): string {
+  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : 'p'}${rank} ${channel.length} ${channel}`;
 }
 
 export class MessageBacklog {

@@ -11,16 +11,17 @@ import type { Backlog } from '../../../replication/backlog.js';
 import { MESSAGE_BACKLOG_RECORD } from '../../../replication/stream-records.js';
 import type { Replication } from '../../../replication/replication.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
-import { keyOfEvent } from '../../../base/resp/event-channels.js';
+import { isEventChannel, keyOfEvent } from '../../../base/resp/event-channels.js';
+import { payloadText, type Payload } from '../../../base/resp/payload.js';
 import type { Request } from '../../../base/resp/request.js';
 import { BeforeRepliesRank } from '../../../engine/server/before-replies.js';
 import type { Client } from '../../../engine/server/clients/client.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import type { KeptMessages } from '../../../engine/server/kept-messages.js';
 import type { Server } from '../../../engine/server/server.js';
-import { recordCommand } from '../records.js';
+import { writeRecord } from '../records.js';
 import { Listeners, tellRank } from './listeners.js';
-import { MessageBacklog, messageRecord } from './message-backlog.js';
+import { MessageBacklog, messageRecordHead } from './message-backlog.js';
 
 /** An id begins with so many characters of its master's replication id, and ends with random ones. */
 const REPLID_CHARACTERS = 12;
@@ -40,13 +41,14 @@ export class MessageKeeper implements KeptMessages {
   private stream: Backlog | null = null;
   private onlineReplicas = 0;
   private neededAtMs = 0;
-  private readonly writer = new CommandWriter();
+  private readonly writer: CommandWriter;
 
   constructor(
     private readonly server: Server,
     private readonly replication: Replication,
   ) {
     this.listeners = new Listeners(server);
+    this.writer = new CommandWriter(undefined, server.buffers);
     server.pubsub.kept = this;
     server.cronTasks.push(() => this.tick());
     server.beforeReplies.add(BeforeRepliesRank.KeptMessages, () => this.endTurn());
@@ -62,12 +64,12 @@ export class MessageKeeper implements KeptMessages {
   }
 
   keepPublished(client: Client, request: Request, isSharded: boolean): boolean {
-    const { cluster, propagation, role } = this.server;
+    const { cluster, propagation, role, buffers } = this.server;
     // Sentinels publish during a hand-over too, when the stream must not grow.
     if (request.is(1, HELLO_CHANNEL) || (role === 'replica' && client.kind !== 'master')) return false;
     if (role === 'master') {
       if (cluster !== null || propagation.audience === 'log' || propagation.audience === 'nobody')
-        return this.record(isSharded, request.text(1), request.text(2));
+        return this.record(isSharded, request.text(1), request.payload(2, buffers.minSharedBytes));
       this.announce();
     }
     this.current?.append(request.buffer, request.start, request.end);
@@ -133,11 +135,11 @@ export class MessageKeeper implements KeptMessages {
     this.neededAtMs = server.steadyNowMs;
   }
 
-  private record(isSharded: boolean, channel: string, text: string): boolean {
+  private record(isSharded: boolean, channel: string, payload: Payload): boolean {
     this.announce();
-    this.rank = this.rankOf(isSharded, channel, text);
-    if (channel.length + text.length <= this.sizeBytes) {
-      this.keep(messageRecord({ isSharded, rank: this.rank, channel, text }));
+    this.rank = this.rankOf(isSharded, channel, payload);
+    if (channel.length + payload.length <= this.sizeBytes) {
+      this.propagate(messageRecordHead(isSharded, this.rank, channel), payload, this.current);
     } else {
       // No earlier place is of use after a message that the backlog cannot hold.
       this.begin(null);
@@ -146,16 +148,12 @@ export class MessageKeeper implements KeptMessages {
     return true;
   }
 
-  private rankOf(isSharded: boolean, channel: string, text: string): string {
+  private rankOf(isSharded: boolean, channel: string, payload: Payload): string {
     const { cluster } = this.server;
     if (cluster === null) return '';
-    const key = isSharded ? channel : keyOfEvent(channel, text);
+    if (!isSharded && !isEventChannel(channel)) return '';
+    const key = isSharded ? channel : keyOfEvent(channel, payloadText(payload));
     return key === null ? '' : cluster.rankOf(key);
-  }
-
-  private keep(record: string): void {
-    const { buffer, length } = this.propagate(record);
-    this.current?.append(buffer, 0, length);
   }
 
   /** Returns true if replicas needed the state of the backlog: it is new, or one of them may have just started. */
@@ -169,12 +167,13 @@ export class MessageKeeper implements KeptMessages {
     return true;
   }
 
-  /** The result is valid until the next call. */
-  private propagate(record: string): CommandWriter {
-    const command = this.writer.clear().words(recordCommand(record));
-    this.server.propagation.addForReplicas(command.buffer, command.length);
+  /** @param backlog gets the record too */
+  private propagate(head: string, rest: Payload = '', backlog: MessageBacklog | null = null): void {
+    const { buffer, length } = writeRecord(this.writer, head, rest);
+    this.server.propagation.addForReplicas(buffer, length);
+    backlog?.append(buffer, 0, length);
+    this.writer.clear();
     this.server.scheduleTurnEnd();
-    return command;
   }
 
   private apply(request: Request): void {

@@ -100,7 +100,7 @@ export class Model {
   }
 
   /** Few lengths, so that values fit into each other's buffers. No part of a value equals a part of another one. */
-  private newValue(): string {
+  newValue(): string {
     const length = [100, 9000, 20_000, 20_000, 70_000][this.random.integer(5)];
     const number = this.valueCount++;
     let text = '';

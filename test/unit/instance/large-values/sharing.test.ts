@@ -94,6 +94,7 @@ class Run {
     const events = [
       this.readSlowly,
       this.readSlowly,
+      this.subscribeSlowly,
       this.finishReads,
       this.evict,
       this.takeSnapshot,
@@ -170,6 +171,17 @@ class Run {
     this.world.advance(100);
     this.slowReaders.push({ client, expected: keys.map((key) => this.model.valueOf(key)) });
     this.exchange(keys.map((key) => this.model.change(key)));
+  };
+
+  /** Later values take the buffers that the messages have come in, unless these are held. */
+  private readonly subscribeSlowly = (): void => {
+    const client = this.connect(this.random.chance(0.5) ? 'proxy' : this.master);
+    const channel = `channel-${this.clientCount}`;
+    client.call(['SUBSCRIBE', channel]);
+    client.connection.pause();
+    const messages = [this.model.newValue(), this.model.newValue()];
+    this.exchange(messages.map((message) => [['PUBLISH', channel, message], 1]));
+    this.slowReaders.push({ client, expected: messages.map((message) => ['message', channel, message]) });
   };
 
   private readonly finishReads = (): void => {
