@@ -127,6 +127,11 @@ export class Backlog {
     if (this.sharedBytes > 0) this.unshare();
   }
 
+  /** See {@link BlockPool.preparePages}. A full backlog reuses its own blocks. */
+  preparePages(): void {
+    if (this.length < this.limitBytes) this.pool.preparePages();
+  }
+
   /** Leaves the shared buffers to the garbage collector, because sockets may still read them. */
   abandon(): void {
     blockCounts.garbageBytes += this.sharedBytes;

@@ -6,18 +6,22 @@
  */
 import { allocateBytes, withView } from '../base/resp/byte-ranges.js';
 import { blockCounts, usesRegions } from '../data/keyspace/store/blocks.js';
-import { SMALLEST_REGION_BYTES } from '../data/keyspace/store/regions.js';
+import { MAX_PREPARED_BYTES, SMALLEST_REGION_BYTES } from '../data/keyspace/store/regions.js';
 
 /** In a process that is not only a server, a slab has this many blocks. */
 const BLOCKS_PER_SMALL_SLAB = 16;
 /** The permanent blocks exceed the configured size by this share, for the usual lag of replicas. */
 const LAG_SHARE = 1 / 4;
+/** A stream that takes fewer blocks between two preparations has too few page faults to matter. */
+const MIN_PREPARED_DEMAND = 2;
 
 export class BlockPool {
   /** Counts the blocks that were taken from slabs. */
   overflowCount = 0;
   private readonly maxPermanentCount: number;
   private permanentCount = 0;
+  /** The blocks that were taken since {@link preparePages}. */
+  private demand = 0;
   private readonly freePermanent: Buffer[] = [];
   private freeOverflow: Buffer[] = [];
   /** The part of the newest slab that was never used. Its pages take no memory. */
@@ -36,7 +40,22 @@ export class BlockPool {
     return this.slabBytes - (this.slabRest?.length ?? 0);
   }
 
+  /** Periodic work while the backlog fills for the first time: touches the next blocks now, so that no client waits for their pages. */
+  preparePages(): void {
+    const { demand, blockBytes, freePermanent } = this;
+    this.demand = 0;
+    if (demand < MIN_PREPARED_DEMAND) return;
+    const wanted = Math.min(2 * demand, MAX_PREPARED_BYTES / blockBytes);
+    for (
+      ;
+      freePermanent.length < wanted && this.permanentCount < this.maxPermanentCount;
+      this.permanentCount++
+    )
+      freePermanent.push(allocateBytes(blockBytes).fill(0));
+  }
+
   take(): Buffer {
+    this.demand++;
     return this.takePermanent() ?? this.takeOverflow();
   }
 

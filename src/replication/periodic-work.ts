@@ -33,6 +33,7 @@ export class PeriodicWork {
       role.acknowledge();
     }
     if (role === null && this.replication.group.sendsHeartbeats) this.sendHeartbeat(nowMs);
+    if (!this.server.memory.process.isFull) this.replication.history.stream.backlog?.preparePages();
   }
 
   private everySecond(nowMs: number): void {

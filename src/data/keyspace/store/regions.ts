@@ -21,7 +21,7 @@ const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
 const FORESEEN_BYTES = 128 * 1024;
 const FORESEEN_BLOCKS = 4;
-const MAX_PREPARED_BYTES = 4 * 1024 * 1024;
+export const MAX_PREPARED_BYTES = 4 * 1024 * 1024;
 const PAGE_BYTES = 4096;
 /** The position of a hole that is in no list, because its window is being drained. */
 const PARKED = -1;

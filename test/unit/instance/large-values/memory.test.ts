@@ -10,6 +10,7 @@ import {
 import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
 import { Regions } from '../../../../src/data/keyspace/store/regions.js';
 import { Backlog } from '../../../../src/replication/backlog.js';
+import { BlockPool } from '../../../../src/replication/block-pool.js';
 import { START } from '../../../../src/replication/identity.js';
 
 const MIB = 1024 * 1024;
@@ -79,4 +80,17 @@ it('the backlog does not keep a retired region in memory', () => {
   backlog.releaseSpare();
   expect(shared.holderCount).toBe(0);
   expect(contentOf(backlog).equals(CONTENT)).toBe(true);
+});
+
+it('a block pool prepares no more blocks than the backlog can use', () => {
+  const pool = new BlockPool(MIB / 16, MIB);
+  const takeAll = (): Buffer[] => {
+    const block = pool.takePermanent();
+    return block === null ? [] : [block, ...takeAll()];
+  };
+  const taken = Array.from({ length: 12 }, () => pool.take());
+  pool.preparePages();
+  const rest = takeAll();
+  expect(rest.every((block) => block.every((byte) => byte === 0))).toBe(true);
+  expect(new Set([...taken, ...rest]).size).toBe(1.25 * 16 + 2);
 });
