@@ -85,6 +85,22 @@ describe('vedette serve', () => {
     expect(text).not.toContain('hidden-name');
   });
 
+  test('names a different maxmemory once, also while CONFIG SET hides the difference', async () => {
+    const world = formed();
+    world.kill('c');
+    world.start('c', { ...world.machine('c').options, directives: ['maxmemory 2gb'] });
+    untilReady(world, ['c']);
+    world.advance(3000);
+    const titles = async (): Promise<string[]> => [
+      ...new Set((await statusAt(world, 'b')).findings.map(({ title }) => title)),
+    ];
+    expect(await titles()).toEqual(['The setting maxmemory differs']);
+
+    expect(call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '3gb')).toBe('OK');
+    world.advance(3000);
+    expect(await titles()).toContain('The --config files differ');
+  });
+
   test('tells a member that hangs from one whose server hangs', async () => {
     const world = formed();
     const hanging = await statusAt(world, 'b', ['c']);

@@ -2,12 +2,20 @@
 import { textFromBytes } from '../../../../../base/resp/ascii.js';
 import type { AccessReport, Report } from '../../../../../member/model/report.js';
 import { listed } from '../../../../../operations/monitoring/format.js';
+import { serversOf } from '../../../../../operations/monitoring/model/findings/rule.js';
+import { settingOf } from '../../../../../operations/monitoring/model/topology.js';
 import type { GroupScene } from '../members.js';
 import type { GroupRule } from './rule.js';
 
 function membersIn({ group }: GroupScene): (Report & { readonly access: AccessReport })[] {
   return group.reports.flatMap(({ access, ...report }) =>
     access === undefined || report.phase === 'retired' ? [] : { ...report, access },
+  );
+}
+
+function haveDifferentLimits({ groups }: GroupScene): boolean {
+  return groups.some(
+    (group) => new Set(serversOf(group).flatMap((server) => settingOf(server, 'maxmemory') ?? [])).size > 1,
   );
 }
 
@@ -21,8 +29,9 @@ const differentConfigurations: GroupRule = function* (scene) {
   const differing = subjects.filter((subject) =>
     files.some(({ lines }) => lines.get(subject) !== files[0].lines.get(subject)),
   );
-  // The finding about that setting names the members, and the flag that may be the cause.
-  if (differing.every((subject) => subject === 'setting maxmemory')) return;
+  if (differing.length === 0) return;
+  // The finding about the servers' values says more. But CONFIG SET can hide the difference until a restart.
+  if (differing.every((subject) => subject === 'setting maxmemory') && haveDifferentLimits(scene)) return;
   const camps = campsOf(files, ({ lines }) => differing.map((subject) => lines.get(subject)).join());
   const flag = differing.includes('setting maxmemory') ? ' --maxmemory counts as a line of the file.' : '';
   yield {
