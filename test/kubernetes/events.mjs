@@ -126,7 +126,6 @@ const COMMANDS = [
 export const EVENTS = {
   released: {
     title: 'helm upgrade from the released chart',
-    modes: ['group', 'cluster'],
     replacesProxies: true,
     async run(release, copies) {
       const password = await release.password();
