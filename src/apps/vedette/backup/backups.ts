@@ -1,5 +1,6 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
+import { lossTimesOf } from '../../../operations/backup/format/lost-shards.js';
 import { isMidRestore, recipientsOf } from '../../../operations/backup/format/snapshots.js';
 import type { Gap, Window } from '../../../operations/backup/format/timeline.js';
 import type { Manifest } from '../../../operations/backup/format/types.js';
@@ -120,10 +121,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
         ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),
       )
       .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
-    ...overview.lostShards.map(({ lastMs }) => ({
-      atMs: lastMs,
-      text: colors.red(`the history of a shard ends; before it: --until ${formatMoment(lastMs)}`),
-    })),
+    ...lossTimesOf(overview.lostShards).map((atMs) => ({ atMs, text: colors.red(lossText(overview, atMs)) })),
     ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
     ...overview.restores.map((mark) => ({ atMs: mark.atMs, text: colors.red(restoreText(mark)) })),
   ];
@@ -136,6 +134,11 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
 
 function gapText({ fromMs, toMs, kind }: Gap): string {
   return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
+}
+
+function lossText({ lostShards }: Overview, atMs: number): string {
+  const { length } = lostShards.filter(({ lastMs }) => lastMs === atMs);
+  return `the history of ${length === 1 ? 'a shard' : `${length} shards`} ends; before it: --until ${formatMoment(atMs)}`;
 }
 
 function markText({ command, database, beforeMs }: Flush): string {

@@ -1,6 +1,6 @@
 /** Decides which objects an archive can lose. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
-import { lostShardsOf } from '../format/lost-shards.js';
+import { lossTimesOf, lostShardsOf } from '../format/lost-shards.js';
 import { idIn } from '../format/names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
@@ -11,6 +11,8 @@ import type { Manifest, Summary } from '../format/types.js';
 const OVERLAP_MS = 1000;
 /** A segment is named after the time of its sealing, which follows its last write. */
 const SEALING_MS = 5000;
+/** Each loss of one or more shards keeps a restore point beyond `--keep`. */
+const MAX_SPARED_LOSSES = 3;
 
 export interface Retention {
   /** The system that deletes. The backups of another one expire by the retention with which its last one was taken. */
@@ -55,7 +57,11 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     return [...lastWithKeys(manifests), ...beforeLastFlush(own)]
       .filter((manifest) => !isKept(manifest))
       .map((manifest) => periodOf(manifest, own))
-      .concat(lostShardsOf(own).map(({ lastMs }) => periodBefore(lastMs, own)));
+      .concat(
+        lossTimesOf(lostShardsOf(own))
+          .slice(-MAX_SPARED_LOSSES)
+          .map((lastMs) => periodBefore(lastMs, own)),
+      );
   });
   const isSpared = (fromMs: number, toMs = fromMs): boolean =>
     spared.some((period) => period.fromMs <= toMs && fromMs <= period.toMs);

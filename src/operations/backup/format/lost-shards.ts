@@ -6,9 +6,6 @@ import { Histories, type Contents } from './histories.js';
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import type { SlotRanges, Span } from './types.js';
 
-/** Each one keeps a restore point beyond `--keep`. */
-const MAX_LOST_SHARDS = 3;
-
 export interface LostShard {
   /** The last restore point with the shard's data. */
   readonly lastMs: number;
@@ -51,7 +48,12 @@ export function lostShardsOf(contents: Contents): LostShard[] {
     );
     if (!isBack) lost.push({ lastMs, snapshotId: snapshot.id, slots: slotsOf(snapshot) ?? [] });
   }
-  return lost.sort((a, b) => a.lastMs - b.lastMs).slice(-MAX_LOST_SHARDS);
+  return lost.sort((a, b) => a.lastMs - b.lastMs);
+}
+
+/** The distinct last restore points, oldest first. Shards that were lost together have the same one. */
+export function lossTimesOf(shards: readonly LostShard[]): number[] {
+  return [...new Set(shards.map(({ lastMs }) => lastMs))];
 }
 
 function slotsOf({ slots, ownedSlots }: StoredSnapshot): SlotRanges | undefined {

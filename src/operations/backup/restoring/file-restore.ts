@@ -34,7 +34,7 @@ export async function restoreToFile(
   if (!request.replaces && status !== null)
     throw new RestoreError('NOT_EMPTY', `${path} exists. Add --replace to overwrite it.`);
   const dataset = await request.source.open(request.untilMs, request.slots);
-  if (request.untilMs === null) warnOfLostShards(dataset.lostShards, observer);
+  if (request.untilMs === null) warnOfLostShards(dataset.lostShards ?? [], observer);
   // The file keeps expired keys. The server that loads it decides by its own clock.
   const selection = { pattern: request.pattern, slots: request.slots, nowMs: -Infinity };
   const versions = new Set<number>([DEFAULT_RDB_VERSION]);

@@ -90,7 +90,7 @@ export class ServerRestore {
         ] as const,
     );
     const dataset = await this.openDataset(marker);
-    if (request.untilMs === null) warnOfLostShards(dataset.lostShards, observer);
+    if (request.untilMs === null) warnOfLostShards(dataset.lostShards ?? [], observer);
     const access = await wantedAccess(dataset, request, observer);
     this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
     const ownText = this.markerOf(dataset) + this.patternSuffix;

@@ -12,10 +12,10 @@ import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Words } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
-import type { LostShard } from '../format/lost-shards.js';
+import { lossTimesOf, type LostShard } from '../format/lost-shards.js';
 import { formatMoment } from '../listing/overview.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
-import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
+import { Contents, slotMask, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { RestoreError, unfit } from './errors.js';
 import { isSentPlain, payloadOf } from './key-sender.js';
@@ -171,7 +171,9 @@ export async function checkMaster(
   if (slot === -1) return;
   for (const [type, { key, payload }] of samples) {
     if (await accepts(master, payload)) continue;
-    unfit(`the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold`);
+    unfit(
+      `the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold. At the source, delete or convert the keys of that type, and take another backup`,
+    );
   }
   for (const database of [...contents.databases].filter((index) => index > 0)) {
     const [reply] = await link.askAll([
@@ -221,12 +223,16 @@ async function settingOf(link: TargetLink, name: string): Promise<number> {
   return Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
 }
 
-export function warnOfLostShards(shards: readonly LostShard[] | undefined, observer: RestoreObserver): void {
-  for (const { lastMs, slots } of shards ?? []) {
+export function warnOfLostShards(shards: readonly LostShard[], observer: RestoreObserver): void {
+  for (const lastMs of lossTimesOf(shards)) {
+    const lost = shards.filter((shard) => shard.lastMs === lastMs);
+    const slots = lost.flatMap((shard) => shard.slots).sort(([a], [b]) => a - b);
     const ranges = slots.map(([first, last]) => `${first}-${last}`).join(',');
+    const selection = slotMask(slots).includes(0) ? `--slots ${ranges || 'RANGES'} ` : '';
+    const [subject, owner] = lost.length === 1 ? ['a shard', 'its'] : [`${lost.length} shards`, 'their'];
     observer.onWarning(
-      `The history of a shard ended at ${formatMoment(lastMs)}, so this restore point may lack its keys. ` +
-        `To restore them, use --slots ${ranges || 'RANGES'} --until ${formatMoment(lastMs)}.`,
+      `The history of ${subject} ended at ${formatMoment(lastMs)}, so this restore point may lack ${owner} keys. ` +
+        `To restore them, use ${selection}--until ${formatMoment(lastMs)}.`,
     );
   }
 }

@@ -272,3 +272,19 @@ describe('retention beside a restore', () => {
     expect(backups.warnings).toContainEqual(expect.stringContaining('cannot be protected'));
   });
 });
+
+it('a restore names the last restore point before its source came back empty', async () => {
+  const follower = backups.follow(server);
+  await follower.untilCurrent();
+  world.kill('master');
+  await backups.pass(3000);
+  world.restart('master');
+  await backups.pass(3000);
+  world.call('master', 'SET', 'c', '3');
+  await follower.untilCurrent();
+  await follower.stop();
+  await backups.restore(server, { isDryRun: true });
+  const [, until] = /may lack its earlier keys. .* --until (\S+)\.$/.exec(backups.warnings.at(-1)!)!;
+  await backups.restore(server, { untilMs: Date.parse(until) });
+  expect(world.call('master', 'MGET', 'a', 'b', 'c')).toEqual(['1', '2', null]);
+});

@@ -5,6 +5,7 @@ import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
 import { lostShardsOf } from '../../../../src/operations/backup/format/lost-shards.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
+import { ownerOf } from '../../../simulator/run/slot-move.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
 import { MemoryPlace } from '../../../support/memory-place.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';
@@ -153,6 +154,27 @@ test('single backups keep it too, until the slots have their keys again', async 
   await restore(FIRST_HALF);
   expect(valuesAt('m3')).toEqual(['new', 'old', 'old', 'old']);
   expect(await backUp()).toEqual([1, 0]);
+});
+
+test('a restore names all shards that were lost together, in one warning', async () => {
+  const lostPlace = new MemoryPlace();
+  const lost = ClusterWorld.of(5, 0, DIRECTIVES);
+  const archive = new SimulatedBackups(lost.virtualWorld, lostPlace);
+  const source: Named = { mode: 'cluster', seeds: [{ host: lost.address('m1'), port: PORT }] };
+  const keys = Array.from({ length: 40 }, (_, number) => `key:${number}`);
+  const countKeys = (): number =>
+    lost.names.reduce((sum, name) => sum + Number(lost.call(name, 'DBSIZE')), 0);
+  for (const key of keys) lost.call(ownerOf(lost, keySlot(key))!, 'SET', key, 'old');
+  await archive.backUp(source);
+  for (const name of lost.names) lost.call(name, 'FLUSHALL');
+  for (const name of lost.names) lost.call(name, 'DEBUG', 'CHANGE-REPL-ID');
+  await archive.pass(2000);
+  await archive.backUp(source);
+  await archive.restore(source, { isDryRun: true });
+  const warnings = archive.warnings.filter((text) => text.startsWith('The history of'));
+  expect(warnings).toEqual([expect.stringMatching(/^The history of 5 shards .* use --until \S+$/)]);
+  await archive.restore(source, { untilMs: Date.parse(/(\S+)\.$/.exec(warnings[0])![1]) });
+  expect(countKeys()).toBe(keys.length);
 });
 
 test.each(['', '5-4', '16384', '1,', 'a', '-1'])('--slots refuses %j', (text) => {
