@@ -109,16 +109,28 @@ export function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): 
   return { term: { number: term, owner: termOwner as MemberId }, offset };
 }
 
-/** The server with the most data; null if none of these runs. A replica can seem to be ahead of its master, because their reports are from different moments. */
+/**
+ * The server with the most data; null if none of these runs. A replica can seem to be ahead of its master, because their reports are from different moments.
+ * Among equals a server with a new disk comes last, because it has only copied the others.
+ */
 export function mostCurrentServer(servers: readonly ServerReport[]): ServerReport | null {
   const longest = servers
     .flatMap((server) => (server.view === null ? [] : { server, history: historyOf(server.view) }))
-    .sort((a, b) => compareHistories(b.history, a.history) || (a.server.name < b.server.name ? -1 : 1))
+    .sort(
+      (a, b) =>
+        compareHistories(b.history, a.history) ||
+        Number(hasVote(b.server)) - Number(hasVote(a.server)) ||
+        (a.server.name < b.server.name ? -1 : 1),
+    )
     .at(0)?.server;
   if (longest === undefined) return null;
   const isItsMaster = ({ name, view }: ServerReport): boolean =>
     name === longest.view?.master && view?.isLeading === true && view.term === longest.view.term;
   return servers.find(isItsMaster) ?? longest;
+}
+
+export function hasVote({ view }: ServerReport): boolean {
+  return view?.isWholeVoter === true;
 }
 
 function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim | null {

@@ -89,13 +89,14 @@ export const serverViewShape = v.object({
   ),
   /** Its master refuses connections, or has been silent for the timeout. */
   lostMaster: v.optional(v.picklist(['refused', 'silent'])),
+  /** It has a vote, and all writes that it has acknowledged. */
+  isWholeVoter: flag,
   // The rest is only shown to Sentinel clients. Absent in 0.3.0.
   runId: v.optional(hex),
   priority: v.optional(count),
   isMasterMachineSilent: flag,
   isHidden: flag,
   isLinkUp: flag,
-  isWholeVoter: flag,
   answersNeeded: v.optional(count),
   refusal: v.optional(v.string()),
   outsideReplicas: v.optional(v.array(v.object(addressFields))),

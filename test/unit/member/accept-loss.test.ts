@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { refusalOfLoss } from '../../../src/member/decisions/accept-loss.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
-import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
+import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 test('it is refused while a member with data is starting', () => {
   const waiting = reportOf('b:6379', { isInSync: false });
@@ -51,6 +51,27 @@ test('it is named if the replica and the witness lose their disks, so that the n
   const world = afterTwoLostDisks({ members: ['a', 'b'], witnesses: ['c'] });
   expect(world.notesOf('a').join()).toMatch(/No vote at b.*accept-loss a/);
 });
+
+test.each(['the last disk', 'the first new disk'])(
+  'it names the last disk after the new ones have copied it, and works at %s',
+  (target) => {
+    const world = formed();
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    restart(world, 'a', THREE);
+    const [master] = world.masters;
+    const others = THREE.members.filter((host) => host !== master);
+    for (const host of others) {
+      world.kill(host);
+      world.loseDisk(host);
+    }
+    for (const host of others) world.start(host);
+    world.advance(15_000);
+    expect(world.notesOf('a').join()).toMatch(new RegExp(`No vote at a.*accept-loss ${master}`));
+    world.order(target === 'the last disk' ? master : 'a', 'accept-loss');
+    untilReady(world, THREE.members);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(2);
+  },
+);
 
 test('a server without a vote is not taken for a voter while it is recovering', () => {
   const world = afterTwoLostDisks(THREE);
