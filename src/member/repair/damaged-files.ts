@@ -207,7 +207,11 @@ function validManifest(text: string): Manifest | null {
 
 /** The server's words in one line. They may quote the damaged bytes, and the member gives its own advice. */
 function summaryOf(problem: string): string {
-  return problem
+  // Redis's lines for a snapshot repeat the cause, and call a newer format an internal error.
+  const newerSnapshot = describesNewerFormat(problem)
+    ? /^Fatal error loading the DB from (.*)\. Exiting\.$/m.exec(problem)
+    : null;
+  return (newerSnapshot?.[1] ?? problem)
     .replace(/(: m|\. You can: 1\) M)ake a backup of your AOF file.*/, '')
     .replaceAll(/(\\x[0-9a-f]{2}){5,}/g, (bytes) => `${bytes.slice(0, 16)}...`)
     .split('\n')

@@ -417,7 +417,7 @@ test.each([[['a']], [THREE.members]])(
     for (const host of members) world.start(host, { members });
     world.advance(40_000);
     expect(world.notesOf('a')).toContainEqual(expect.stringMatching(/LZ4.*CONFIG SET rdbcompression yes/));
-    expect(world.notesOf('a').join()).not.toContain('corrupt');
+    expect(world.notesOf('a').join()).not.toMatch(/corrupt|Internal error|Exiting/);
     expect([world.masters, disk.text(`${DIRECTORY}/dump.rdb`)]).toEqual([[], compressedSnapshot()]);
   },
 );
