@@ -84,11 +84,29 @@ export class ScriptEngine {
     return new LuaTable(this.machine.heap, items);
   }
 
+  /** Drops the arguments and the results of the last script. Returns the length of the strings among them. */
+  dropLastValues(): number {
+    const { machine } = this;
+    let droppedBytes = lengthOfStrings(machine.results);
+    machine.results = [];
+    for (const name of ['KEYS', 'ARGV']) {
+      const list = machine.globals.getString(name);
+      if (!(list instanceof LuaTable)) continue;
+      droppedBytes += lengthOfStrings(list.array);
+      this.setGlobal(name, this.list([]));
+    }
+    return droppedBytes;
+  }
+
   /** The memory that the machine holds between two scripts. */
   get usedBytes(): number {
     const { globals, roots, heap } = this.machine;
     return measureReachableBytes([globals, ...roots()], heap.limitBytes);
   }
+}
+
+function lengthOfStrings(values: readonly LuaValue[]): number {
+  return values.reduce<number>((sum, value) => sum + (typeof value === 'string' ? value.length : 0), 0);
 }
 
 function refuseUnknownGlobal(args: LuaValue[], machine: Machine): LuaValue[] {

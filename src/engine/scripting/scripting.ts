@@ -2,6 +2,7 @@
  * The scripts and functions of a server: registers their commands and runs them. The engines are created when the first
  * script arrives, so a server without scripts uses no memory for them.
  */
+import { blockCounts } from '../../data/keyspace/store/blocks.js';
 import { requestOf } from '../../base/resp/command-writer.js';
 import type { Client } from '../server/clients/client.js';
 import { GateRank } from '../server/dispatch/gates.js';
@@ -62,8 +63,10 @@ export class Scripting implements ScriptHost {
   readonly declaredFlags = new DeclaredFlags();
   redisVersion: string;
   private allowsDeniedCommands = false;
+  private hasRunSinceCron = false;
   private readonly onRunEnd = (): void => {
     this.running = null;
+    this.hasRunSinceCron = true;
   };
 
   constructor(readonly server: Server) {
@@ -80,6 +83,15 @@ export class Scripting implements ScriptHost {
       reply.ok();
     });
     server.config.follow(['reported-redis-version'], () => this.updateRedisVersion());
+    server.cronTasks.push(() => this.dropLastValues());
+  }
+
+  /** The arguments and the result of the last script may be large, and would stay until the next one. */
+  private dropLastValues(): void {
+    if (!this.hasRunSinceCron || this.running !== null) return;
+    this.hasRunSinceCron = false;
+    for (const { createdEngine: engine } of [this.cache, this.functions])
+      blockCounts.garbageBytes += engine?.dropLastValues() ?? 0;
   }
 
   private updateRedisVersion(): void {

@@ -5,11 +5,11 @@
  * view of a block must therefore keep the block too.
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
-import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, withView } from '../../../base/resp/byte-ranges.js';
 import { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
 import { spoilFreed, spoilNew, storeChecks } from './checks.js';
-import type { Regions } from './regions.js';
+import { SMALLEST_REGION_BYTES, type Regions } from './regions.js';
 
 /** The heap memory of a block: its Buffer, its DataView and the note of its place. */
 export const BLOCK_OVERHEAD_BYTES = 384;
@@ -83,7 +83,7 @@ export function allocateBuffer(leastBytes: number): Buffer {
 function newBlock(sizeBytes: number, source: Regions | null): Buffer {
   blockCounts.allocatedBytes += sizeBytes;
   try {
-    const block = source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+    const block = source?.allocate(sizeBytes) ?? ownBuffer(sizeBytes);
     if (storeChecks.areOn) spoilNew(block);
     return block;
   } catch (cause) {
@@ -91,6 +91,13 @@ function newBlock(sizeBytes: number, source: Regions | null): Buffer {
       ? new BlockRefused(`allocation failed for ${sizeBytes} bytes`, { cause })
       : cause;
   }
+}
+
+/** The C library would keep the memory of a buffer below the size of a region. The further pages are never touched. */
+function ownBuffer(sizeBytes: number): Buffer {
+  return regions === null || sizeBytes >= SMALLEST_REGION_BYTES
+    ? allocateBytes(sizeBytes)
+    : withView(Buffer.allocUnsafeSlow(SMALLEST_REGION_BYTES).subarray(0, sizeBytes));
 }
 
 /** Gives a block back. Nobody may use it afterwards. An empty buffer is ignored. */

@@ -6,9 +6,10 @@ import { TestServer, type TestClient } from '../../../support/test-server.js';
 
 let server: TestServer;
 let client: TestClient;
+let scripting: Scripting;
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
-  new Scripting(server.server);
+  scripting = new Scripting(server.server);
   client = server.connect();
 });
 
@@ -28,6 +29,16 @@ describe('a script', () => {
     );
     client.call('eval', 'return 1', 0);
     expect(client.call('script', 'exists', SHA)).toEqual([1]);
+  });
+
+  test('its arguments and its result do not stay in memory until the next script', () => {
+    const value = 'x'.repeat(1_000_000);
+    expect(client.call('eval', 'return ARGV[1]', 0, value) === value).toBe(true);
+    const { engine } = scripting.cache;
+    expect(engine.usedBytes).toBeGreaterThan(value.length);
+    for (const task of server.server.cronTasks) task(server.server.steadyNowMs);
+    expect([engine.usedBytes < value.length, engine.machine.results]).toEqual([true, []]);
+    expect(client.call('eval', 'return #ARGV', 0, 'a')).toBe(1);
   });
 
   test('SCRIPT SHOW returns the source of a cached script', () => {

@@ -8,7 +8,7 @@ import {
   useRegions,
 } from '../../../../src/data/keyspace/store/blocks.js';
 import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
-import { Regions } from '../../../../src/data/keyspace/store/regions.js';
+import { Regions, SMALLEST_REGION_BYTES } from '../../../../src/data/keyspace/store/regions.js';
 import { Backlog } from '../../../../src/replication/backlog.js';
 import { BlockPool } from '../../../../src/replication/block-pool.js';
 import { START } from '../../../../src/replication/identity.js';
@@ -93,4 +93,13 @@ it('a block pool prepares no more blocks than the backlog can use', () => {
   const rest = takeAll();
   expect(rest.every((block) => block.every((byte) => byte === 0))).toBe(true);
   expect(new Set([...taken, ...rest]).size).toBe(1.25 * 16 + 2);
+});
+
+it('a block above the largest class lies in a buffer that the C library returns to the system', () => {
+  const block = allocateBlock(20 * MIB);
+  expect([block.length, block.buffer.byteLength, regions.usedBytes]).toEqual([
+    20 * MIB,
+    SMALLEST_REGION_BYTES,
+    0,
+  ]);
 });
