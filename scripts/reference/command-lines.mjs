@@ -38,7 +38,8 @@ export const EXIT_STATUSES = {
   'vedette compare': '2 if a trial exceeds a limit or your program fails, 130 after Ctrl-C',
   'vedette-cli': '1 without a reply, and with `-e` or `--pipe` also after an error reply',
   'vedette-check-rdb': '1 if the file is corrupt, or has data that Vedette cannot load',
-  'vedette-check-aof': 'as for `vedette-check-rdb`',
+  'vedette-check-aof':
+    '1 if a file is corrupt, or the base has data that Vedette cannot load. Only the server knows whether it has each command',
 };
 
 /** The arguments that make each other executable print its help. */
