@@ -21,6 +21,10 @@ function nodesIn({ readings, topology }: Scene): Server[] {
   return readings.mode === 'cluster' ? allServers(topology) : [];
 }
 
+function groupsThatNeed(node: Server, { groups }: Scene): Scene['groups'] {
+  return groups.filter((group) => serversOf(group).includes(node) || group.voters.includes(node));
+}
+
 function* blockedBuses(scene: Scene): Iterable<Observation> {
   const nodes = nodesIn(scene).filter(({ answer }) => answer !== null);
   const failedLinks = new Map(
@@ -45,9 +49,6 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       'the network',
       `the firewall for port ${port}`,
     ];
-    const affected = scene.groups.filter(
-      (group) => serversOf(group).includes(node) || group.voters.includes(node),
-    );
     yield {
       code: 'unreachable-address',
       severity: 'advice',
@@ -58,7 +59,7 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       commands: [advice(`At ${node.address}, check ${enumerated(suspects)}.`)],
       explains: [
         ...effectsAt([node], 'unreachable-address', 'disagreement'),
-        ...affected.flatMap(failoverEffects),
+        ...groupsThatNeed(node, scene).flatMap(failoverEffects),
       ],
     };
   }
@@ -82,7 +83,11 @@ function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
           'Find out which one has the right data. Stop the other, and remove its nodes.conf before you add it again.',
         ),
       ],
-      explains: effectsAt([node], 'unreachable-address', 'disagreement', 'broken-replication'),
+      explains: [
+        ...effectsAt([node], 'unreachable-address', 'disagreement', 'broken-replication'),
+        // The others keep a link to only one of the two.
+        ...groupsThatNeed(node, scene).flatMap(failoverEffects),
+      ],
     };
   }
 }
