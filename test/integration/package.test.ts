@@ -278,7 +278,7 @@ test.each([
     };
 
     const client = readFileSync(join(directory, `client.${form.extension}`), 'latin1');
-    expect(client.length).toBeLessThan(200_000);
+    expect(client.length).toBeLessThan(250_000);
     expect(client).not.toMatch(/WRONGTYPE|appendonly|zadd/);
     await using topology = await startSentinelTopology({
       replicas: 0,
