@@ -60,10 +60,16 @@ export class MemberSearch {
     return hints.length > 0;
   }
 
-  /** Whether the candidate and the members that have answered are too few to serve. One member may answer at two addresses. */
+  /**
+   * Whether the candidate and the members that have answered are too few to serve. During a change that applies to the former
+   * membership too. One member may answer at two addresses.
+   */
   lacksMembers(answers: readonly GroupAnswer[]): boolean {
-    const found = this.#others.filter(({ id }) => answers.some((each) => answersFor(each, id)));
-    return 1 + found.length < membersNeeded(this.record);
+    const isFound = ({ id }: GroupMember): boolean =>
+      this.member.isOwn(id) || answers.some((each) => answersFor(each, id));
+    return membershipsOf(this.record).some(
+      (each) => each.members.filter(isFound).length < membersNeeded(each),
+    );
   }
 
   /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */

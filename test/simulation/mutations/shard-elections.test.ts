@@ -28,12 +28,12 @@ const SLOW_MOVE = [
 /** m2 takes the slot, and m1 does not learn that. */
 const IN_DOUBT_MS = 1080;
 
-function planOf(faults: readonly Fault[], overrides = {}): Mutation['plan'] {
+function planOf(faults: readonly Fault[], overrides = {}, acknowledgements = 1): Mutation['plan'] {
   const topology = { replicas: [2, 2, 2], nodeTimeoutMs: 500, requiresFullCoverage: false, ...overrides };
   return (seed) =>
     asDurable(
       { ...clusterScenario(seed, faults, topology), latency: 0.5, syncLatency: 1, hasShardElections: true },
-      1,
+      acknowledgements,
     );
 }
 
@@ -147,6 +147,39 @@ testMutations([
       replicas: [1, 1, 1],
       persistence: 'aof-everysec',
     }),
+    timings: 3,
+    rules: ['availability', 'liveness'],
+  },
+  {
+    name: 'during a change of the setting, replicas search for a moved master only if the new setting needs it',
+    apply: () =>
+      patch(
+        MemberSearch,
+        'lacksMembers',
+        (original) =>
+          function (this: MemberSearch, answers) {
+            const { record } = this;
+            this.record = { ...record, former: null };
+            const result = original.call(this, answers);
+            this.record = record;
+            return result;
+          },
+      ),
+    plan: planOf(
+      [
+        at(500, 1500, { kind: 'pause', target: 'r1-1' }),
+        at(700, 0, {
+          kind: 'setting',
+          name: 'min-replicas-to-acknowledge',
+          value: '1',
+          targets: ['r1-2', 'r1-1', 'm1'],
+          gapMs: 10,
+        }),
+        at(1500, 100, { kind: 'relocation', target: 'm1', keepsDisk: true }),
+      ],
+      { persistence: 'none' },
+      2,
+    ),
     timings: 3,
     rules: ['availability', 'liveness'],
   },
