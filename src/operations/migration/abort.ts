@@ -55,9 +55,9 @@ async function protectLastCopy(
     });
   } catch (thrown) {
     const { code, message } = asMigrationError(thrown);
-    const problem =
-      code === 'UNAVAILABLE' ? 'The source does not answer' : "The source's keys cannot be checked";
-    loss = `${problem} (${message}). If it needs a login, TLS or another address, give --from and the source's options as for the other steps`;
+    const retry =
+      code === 'UNAVAILABLE' ? ' If it is restarting, failing over or moving a slot, try again later.' : '';
+    loss = `The source's keys cannot be checked (${message}).${retry} If it needs a login, TLS or another address, give --from and the source's options as for the other steps`;
   }
   if (loss !== null)
     refuse(

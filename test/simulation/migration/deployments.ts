@@ -72,6 +72,10 @@ export class Deployments {
     return this.running(side).filter((name) => this.world.service(name).server.role === 'master');
   }
 
+  hasOpenSlot(side: SideName): boolean {
+    return this.running(side).some((name) => this.world.service(name).cluster?.view.migratingTo.size);
+  }
+
   /** The masters that own slots. */
   owners(side: SideName): string[] {
     return this.masters(side).filter(

@@ -177,7 +177,7 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     await run(null, 'follow');
     expect(await run(1, 'abort', { from: deployments.addressOf('other') })).toContain('is not the source');
     world.pause('s1');
-    expect(await run(1, 'abort', recorded)).toContain('does not answer');
+    expect(await run(1, 'abort', recorded)).toMatch(/cannot be checked.*try again later/);
     restartEmpty();
     expect(await run(1, 'abort', recorded)).toMatch(/only 0% of the copy's keys.*--discard-copy/);
     expect(call('t1', 'DBSIZE')).toBe(1500);

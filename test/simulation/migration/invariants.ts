@@ -88,8 +88,9 @@ export class Invariants {
     const { deployments } = this;
     const copy = deployments.keysOf('target');
     const source = deployments.dataAt(deployments.masters('source'));
-    const isTrue = message.includes('The source does not answer')
-      ? deployments.running('source').length < deployments.names.source.length
+    const isTrue = message.includes("The source's keys cannot be checked")
+      ? deployments.running('source').length < deployments.names.source.length ||
+        (/\b(ASK|TRYAGAIN) /.test(message) && deployments.hasOpenSlot('source'))
       : message.includes("of the copy's keys") && missing(copy, source).length > 0;
     if (!isTrue) throw new Violation('true-refusal', message);
   }
