@@ -15,6 +15,7 @@ import { Request } from '../../base/resp/request.js';
 import { SharedBuffer, type BufferSource } from '../../base/resp/shared-buffer.js';
 import type { CommandTable } from '../server/dispatch/command-table.js';
 import type { Command } from '../server/dispatch/command.js';
+import { ForwardedArgument } from './forwarded-argument.js';
 import { noValues, type LuaValue } from './lua/value.js';
 import { argumentBytes } from './result-writer.js';
 
@@ -40,6 +41,7 @@ export function mostCallBytes(values: readonly LuaValue[], from: number, count: 
     const value = values[i];
     if (typeof value === 'string') bytes += value.length;
     else if (typeof value === 'number') bytes += LONGEST_FORMATTED_DOUBLE;
+    else if (value instanceof ForwardedArgument) bytes += value.bytes.length;
     else return -1;
   }
   return bytes;
@@ -76,8 +78,8 @@ export class EncodedCall {
         if (!isSameWord(value, words[index])) changing |= 1 << index;
         else if (isInPlace) continue;
       }
-      const word = typeof value === 'string' ? value : wordOf(value as number);
-      const length = typeof word === 'string' ? word.length : integerLength(word);
+      const word = typeof value === 'string' ? value : wordOf(value as number | ForwardedArgument);
+      const length = typeof word === 'number' ? integerLength(word) : word.length;
       if (isInPlace && length !== request.lengthOf(index)) {
         isInPlace = false;
         at =
@@ -92,7 +94,8 @@ export class EncodedCall {
       }
       const to = request.startOf(index);
       if (typeof word === 'number') writeInteger(buffer, to, word, length);
-      else writeLatin1(buffer, to, word);
+      else if (typeof word === 'string') writeLatin1(buffer, to, word);
+      else word.copy(buffer, to);
     }
     request.setCommand(buffer, start, isInPlace ? request.end : at, count);
     this.changing = changing;
@@ -191,6 +194,7 @@ function isSameWord(value: LuaValue, other: LuaValue): boolean {
 }
 
 /** A safe integer is written without a string. The addition turns -0 into 0. */
-function wordOf(value: number): string | number {
+function wordOf(value: number | ForwardedArgument): string | number | Buffer {
+  if (typeof value !== 'number') return value.bytes;
   return Number.isSafeInteger(value) ? value + 0 : argumentBytes(value)!;
 }

@@ -3,7 +3,7 @@ import { NOT_AN_INTEGER } from '../commands/error-texts.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keysCountedAt, type CommandFlag, type CommandSpec } from '../server/dispatch/command.js';
-import { keysOf, readKeyCount, valuesOf } from './invocation-arguments.js';
+import { forwardedArguments, keysOf, readKeyCount, valuesOf } from './invocation-arguments.js';
 import type { CachedScript } from './script-cache.js';
 import { readDeclaration } from './script-flags.js';
 import type { Scripting } from './scripting.js';
@@ -115,8 +115,9 @@ function evaluate(
   // An old master, or its log, sends a script once and then only its SHA-1.
   if (client.isTrusted) scripting.cache.keep(found);
   const { engine } = scripting.cache;
+  const forwarded = forwardedArguments(client, request, keyCount, found.closure, found.source);
   engine.setGlobal('KEYS', keysOf(engine, request, keyCount));
-  engine.setGlobal('ARGV', valuesOf(engine, request, keyCount));
+  engine.setGlobal('ARGV', valuesOf(engine, request, keyCount, forwarded));
   scripting.run({
     client,
     engine,
@@ -127,5 +128,6 @@ function evaluate(
     isReadOnly,
     target: found.closure,
     args: [],
+    forwarded,
   });
 }

@@ -9,6 +9,7 @@ import type { Client } from '../server/clients/client.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptSlots } from '../server/dispatch/slot-rules.js';
 import { describeOrigin } from '../server/dispatch/stall-watch.js';
+import type { ForwardedArgument } from './forwarded-argument.js';
 import { LuaError } from './lua/error.js';
 import type { LuaFunction } from './lua/function.js';
 import { plainText } from './lua/library/base.js';
@@ -42,6 +43,7 @@ export interface ScriptRunParts {
   readonly isReadOnly: boolean;
   /** The server was above `maxmemory` when the script began. */
   readonly isOutOfMemory: boolean;
+  readonly forwarded: readonly ForwardedArgument[];
   /** Called when the script has ended, with a result or an error. */
   readonly onEnd: (run: ScriptRun) => void;
   readonly killCommand: 'SCRIPT KILL' | 'FUNCTION KILL';
@@ -186,7 +188,8 @@ export class ScriptRun implements ScriptSlots {
   }
 
   private end(): void {
-    const { client, engine, onEnd } = this.parts;
+    const { client, engine, forwarded, onEnd } = this.parts;
+    for (const argument of forwarded) argument.clear();
     client.server.propagation.audience = 'all';
     client.server.memory.process.requester = null;
     engine.scriptClient.end();
@@ -222,7 +225,8 @@ export class ScriptRun implements ScriptSlots {
 
   private suspend(): void {
     this.args = this.client.request.texts();
-    const { client, name, killCommand } = this.parts;
+    const { client, name, forwarded, killCommand } = this.parts;
+    for (const argument of forwarded) argument.keep();
     const { server } = client;
     this.isSuspended = true;
     server.log.warning(

@@ -10,6 +10,7 @@ import type { ScriptMemory } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { DeclaredFlags } from './declared-flags.js';
 import { evalCommands } from './eval-commands.js';
+import type { ForwardedArgument } from './forwarded-argument.js';
 import { functionCommands } from './functions/commands.js';
 import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
@@ -50,6 +51,7 @@ export interface Invocation {
   readonly origin: ScriptOrigin;
   readonly target: LuaFunction;
   readonly args: readonly LuaValue[];
+  readonly forwarded: readonly ForwardedArgument[];
 }
 
 /** Stands for the writes of a script in the checks before it begins. */
@@ -121,7 +123,7 @@ export class Scripting implements ScriptHost {
 
   /** Checks the flags of a script and runs it. The reply is written when the script ends, which may be later. */
   run(invocation: Invocation): void {
-    const { client, flags, isReadOnly, engine, name, kind, origin, target, args } = invocation;
+    const { client, flags, isReadOnly, engine, name, kind, origin, target, args, forwarded } = invocation;
     const isOutOfMemory = this.isOutOfMemory(client);
     const refusal = this.refusal(client, flags, isReadOnly, isOutOfMemory);
     if (refusal !== null) {
@@ -139,6 +141,7 @@ export class Scripting implements ScriptHost {
       flags,
       isReadOnly: isReadOnly || flags.forbidsWrites,
       isOutOfMemory,
+      forwarded,
       killCommand,
       onEnd: this.onRunEnd,
     });

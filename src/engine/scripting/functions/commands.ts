@@ -6,7 +6,7 @@ import type { Client } from '../../server/clients/client.js';
 import type { RestorePolicy } from '../../server/function-libraries.js';
 import { keysCountedAt, type CommandHandler, type CommandSpec } from '../../server/dispatch/command.js';
 import { DOES_NOT_FIT } from '../../server/memory/process-memory.js';
-import { keysOf, readKeyCount, valuesOf } from '../invocation-arguments.js';
+import { forwardedArguments, keysOf, readKeyCount, valuesOf } from '../invocation-arguments.js';
 import type { Scripting } from '../scripting.js';
 import type { Library } from './library.js';
 
@@ -164,6 +164,7 @@ function callFunction(scripting: Scripting, client: Client, request: Request, is
     return;
   }
   const { engine } = scripting.functions;
+  const forwarded = forwardedArguments(client, request, keyCount, found.callback, found.library.source);
   scripting.run({
     client,
     engine,
@@ -173,7 +174,8 @@ function callFunction(scripting: Scripting, client: Client, request: Request, is
     flags: found.flags,
     isReadOnly,
     target: found.callback,
-    args: [keysOf(engine, request, keyCount), valuesOf(engine, request, keyCount)],
+    args: [keysOf(engine, request, keyCount), valuesOf(engine, request, keyCount, forwarded)],
+    forwarded,
   });
 }
 

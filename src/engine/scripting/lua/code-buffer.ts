@@ -85,13 +85,14 @@ export class CodeBuffer {
   }
 
   finish(
-    description: Pick<Prototype, 'chunkName' | 'parameterCount' | 'isVararg'> & {
+    description: Pick<Prototype, 'chunkName' | 'number' | 'parameterCount' | 'isVararg'> & {
       readonly upvalues: readonly UpvalueSource[];
     },
   ): Prototype {
     for (const position of this.calls) this.code[position + 4] += this.code.length;
     return {
       chunkName: description.chunkName,
+      number: description.number,
       parameterCount: description.parameterCount,
       isVararg: description.isVararg,
       upvalues: description.upvalues,

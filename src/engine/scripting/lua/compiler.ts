@@ -75,6 +75,7 @@ class StatementCompiler {
     code.emit(Op.Return, 0, 0, 0, body.endLine);
     return code.finish({
       chunkName: this.chunkName,
+      number: body.number,
       parameterCount: body.parameters.length,
       isVararg: body.isVararg,
       upvalues: this.upvalues.map((variable) => {

@@ -19,6 +19,8 @@ export interface OperandName {
 /** A compiled function. */
 export interface Prototype {
   readonly chunkName: string;
+  /** That of its syntax tree. */
+  readonly number: number;
   /** The instructions (see `Op` in interpreter.ts). */
   readonly code: Int32Array;
   readonly constants: readonly LuaValue[];

@@ -45,6 +45,7 @@ class Parser {
   private scope: FunctionScope;
   private level = 0;
   private loopDepth = 0;
+  private functionCount = 0;
 
   constructor(private readonly lexer: Lexer) {
     this.scope = new FunctionScope(null, 0, lexer);
@@ -57,6 +58,7 @@ class Parser {
     const body = this.block();
     if (lexer.kind !== 'end-of-source') this.failExpected('<eof>');
     return {
+      number: 0,
       parameters: [],
       isVararg: true,
       argVariable: null,
@@ -459,6 +461,7 @@ class Parser {
     this.scope = scope.parent ?? scope;
     this.loopDepth = outerLoopDepth;
     return {
+      number: ++this.functionCount,
       parameters,
       isVararg: scope.isVararg,
       argVariable,

@@ -124,6 +124,8 @@ export interface Branch {
 export type Block = readonly Statement[];
 
 export interface FunctionBody {
+  /** Identifies the function in its source. The chunk has 0. */
+  readonly number: number;
   readonly parameters: readonly LocalVariable[];
   readonly isVararg: boolean;
   /** The variable `arg` of Lua 5.0, which vararg functions still have. */

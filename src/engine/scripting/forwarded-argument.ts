@@ -1,0 +1,25 @@
+/**
+ * A large argument that its script can only pass to `redis.call`. It stays in the request. As a string it would take new memory
+ * outside of V8's heap, and each 64 MiB of that start a full collection.
+ */
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { Userdata } from './lua/value.js';
+
+export class ForwardedArgument extends Userdata {
+  /** @param index its place in the script's list of arguments, from 0 */
+  constructor(
+    readonly index: number,
+    public bytes: Buffer,
+  ) {
+    super('userdata', 'userdata: forwarded argument');
+  }
+
+  /** The script outlasts its request. */
+  keep(): void {
+    this.bytes = Buffer.from(this.bytes);
+  }
+
+  clear(): void {
+    this.bytes = NO_BYTES;
+  }
+}
