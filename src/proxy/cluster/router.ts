@@ -3,14 +3,21 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
 import { streamEndsIn } from '../commands/stream-ends.js';
-import { argumentsOf } from '../framing/command-scanner.js';
+import { textOfWord, wordsOf, type Word } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { ALL_SHARDS, type Handler } from './commands/all-shards.js';
 import { CONNECTIONS } from './commands/connections.js';
 import { changeIdentity, changeTracking } from './commands/identity.js';
 import { Job, NO_COMMAND, type Routing } from './commands/job.js';
-import { isScript, NO_SLOT, routedWordCount, slotOf, slotOfPlainCommand } from './commands/keys.js';
+import {
+  isScript,
+  NO_SLOT,
+  routedArguments,
+  routedWordCount,
+  slotOf,
+  slotOfPlainCommand,
+} from './commands/keys.js';
 import { Listening } from './commands/listening.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
@@ -41,6 +48,8 @@ const RESET = encodeReply('+RESET');
 interface Command {
   readonly number: number;
   /** At most {@link routedWordCount}. */
+  readonly words: readonly Word[];
+  /** See {@link routedArguments}. */
   readonly args: readonly string[];
   readonly kind: Kind;
   /** In lower case. The full name has the subcommand too. */
@@ -124,10 +133,13 @@ export class Router {
   private take(number: number): boolean {
     const { queue, transactions, routing } = this;
     const kind = queue.kindOf(number);
-    const args = kind === Kind.Empty ? [''] : argumentsOf(queue.bytesOf(number), routedWordCount(kind));
-    const name = toLowerAscii(args[0]);
+    const minViewBytes = routing.context.memory.pool?.minSharedBytes ?? Infinity;
+    const words =
+      kind === Kind.Empty ? [''] : wordsOf(queue.bytesOf(number), routedWordCount(kind), minViewBytes);
+    const name = toLowerAscii(textOfWord(words[0]));
+    const args = routedArguments(name, words, kind);
     const fullName = CONTAINERS.has(name) && args.length > 1 ? `${name}|${toLowerAscii(args[1])}` : name;
-    const command = { number, args, kind, name, fullName };
+    const command = { number, words, args, kind, name, fullName };
     const refusal = this.refusalOf(command);
     const handler = refusal === null ? this.handlerOf(command) : undefined;
     const isQueued = transactions.isOpen && kind !== Kind.Quit && kind !== Kind.Reset && kind !== Kind.Http;
@@ -230,7 +242,7 @@ export class Router {
     }
   }
 
-  private takeOrdinary({ number, args, kind, name }: Command): void {
+  private takeOrdinary({ number, words, args, kind, name }: Command): void {
     const { routing, transactions } = this;
     const { replies, lanes, dispatcher } = routing;
     if (kind === Kind.Multi) return transactions.begin(number);
@@ -241,7 +253,7 @@ export class Router {
       kind === Kind.Caching && lanes.choosesCaching && /^(?:yes|no)$/i.test(args.slice(2).join());
     if (choosesCaching || (kind === Kind.ReplyMode && replyModeIn(args) !== undefined))
       return replies.reply(number, OK);
-    if (routing.context.settings.splitCommands && sendSplit(routing, number, name, args, kind)) return;
+    if (routing.context.settings.splitCommands && sendSplit(routing, number, name, words, kind)) return;
     const slot = slotOf(name, args, kind);
     let part: Part;
     if (name === 'publish') part = new Part(number, MESSAGE_SHARD, Company.Messages, null);
@@ -272,11 +284,7 @@ export class Router {
       return transactions.refuse(number, notInTransaction(fullName));
     // The other shards get such a script before its first call.
     if (refusal !== undefined && kind !== Kind.ScriptLoad) return transactions.refuse(number, refusal);
-    transactions.add(
-      number,
-      { bytes: Buffer.from(this.queue.bytesOf(number)), kind },
-      slotOf(name, args, kind),
-    );
+    transactions.add(number, { bytes: this.queue.bytesOf(number), kind }, slotOf(name, args, kind));
   }
 
   /** The servers always reply, and the proxy drops the replies. */

@@ -80,6 +80,21 @@ export class BufferPool {
   }
 }
 
+/** Joins the pieces in a copy. A large one lies in a buffer of the pool, whose hold is added to `holds`. */
+export function pooledCopy(
+  pool: BufferPool | undefined,
+  pieces: readonly Buffer[],
+  holds: SharedBuffer[],
+): Buffer {
+  const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  if (pool === undefined || sizeBytes < pool.minSharedBytes) return Buffer.concat(pieces, sizeBytes);
+  const copy = pool.take(sizeBytes);
+  holds.push(copy);
+  let at = 0;
+  for (const piece of pieces) at += piece.copy(copy.bytes, at);
+  return copy.bytes.subarray(0, sizeBytes);
+}
+
 function roundedSize(minBytes: number): number {
   const stepBytes = Math.ceil(2 ** Math.floor(Math.log2(minBytes)) / STEPS_PER_DOUBLING);
   return Math.ceil(minBytes / stepBytes) * stepBytes;

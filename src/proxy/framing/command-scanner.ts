@@ -77,12 +77,24 @@ export class CommandScanner extends Scanner {
 
 /** The arguments of one whole command that the scanner has accepted. */
 export function argumentsOf(command: Buffer, limit = Infinity): string[] {
+  return wordsOf(command, limit, Infinity) as string[];
+}
+
+/** An argument as a string, or a large one as a view of its command. */
+export type Word = string | Buffer;
+
+export function textOfWord(word: Word): string {
+  return typeof word === 'string' ? word : word.latin1Slice();
+}
+
+/** As {@link argumentsOf}, with views for the arguments of at least `minViewBytes`. */
+export function wordsOf(command: Buffer, limit: number, minViewBytes: number): Word[] {
   if (command[0] !== ASTERISK) return splitWords(command.latin1Slice(0, command.length)) ?? [];
-  const args: string[] = [];
+  const args: Word[] = [];
   for (let at = command.indexOf('\r') + 2; at < command.length && args.length < limit;) {
     const start = command.indexOf('\r', at) + 2;
     const end = start + Number(command.latin1Slice(at + 1, start - 2));
-    args.push(command.latin1Slice(start, end));
+    args.push(end - start < minViewBytes ? command.latin1Slice(start, end) : command.subarray(start, end));
     at = end + 2;
   }
   return args;

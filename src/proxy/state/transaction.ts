@@ -2,6 +2,7 @@
 import { releaseAll, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
+import { pooledCopy } from '../framing/buffer-pool.js';
 
 /** The objects around the bytes of a command. */
 const OVERHEAD_BYTES = 128;
@@ -51,12 +52,7 @@ export class Transaction {
   }
 
   private copyOf(kind: Kind, bytes: Buffer): Buffer {
-    const { pool } = this.context.memory;
-    if (kind > Kind.Other || pool === undefined || bytes.length < pool.minSharedBytes)
-      return Buffer.from(bytes);
-    const copy = pool.take(bytes.length);
-    this.holds.push(copy);
-    return copy.bytes.subarray(0, bytes.copy(copy.bytes));
+    return kind > Kind.Other ? Buffer.from(bytes) : pooledCopy(this.context.memory.pool, [bytes], this.holds);
   }
 
   private account(bytes: number): void {

@@ -6,10 +6,11 @@ import { isWord, toLowerAscii } from '../../../base/resp/ascii.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { indexOfName, NAME_INDEX_COUNT } from '../../commands/names.js';
+import { textOfWord, type Word } from '../../framing/command-scanner.js';
 
 export const NO_SLOT = -1;
 
-function words(text: string): ReadonlySet<string> {
+function nameSet(text: string): ReadonlySet<string> {
   return new Set(text.split(/\s+/));
 }
 
@@ -19,18 +20,18 @@ export const SPLIT_STEPS: ReadonlyMap<string, number> = new Map([
   ['mset', 2],
 ]);
 
-const AT_SECOND = words(
+const AT_SECOND = nameSet(
   'bitop object xinfo xgroup pfdebug sintercard zdiff zinter zintercard zunion lmpop zmpop msetex',
 );
-const AT_THIRD = words('blmpop bzmpop');
-const SCRIPTS = words('eval eval_ro evalsha evalsha_ro fcall fcall_ro');
-const STREAM_READS = words('xread xreadgroup');
+const AT_THIRD = nameSet('blmpop bzmpop');
+const SCRIPTS = nameSet('eval eval_ro evalsha evalsha_ro fcall fcall_ro');
+const STREAM_READS = nameSet('xread xreadgroup');
 /** Those that have no key although their kind is that of a command for data, and those that have one although it is not. */
-const WITHOUT_KEY = words(
+const WITHOUT_KEY = nameSet(
   `ping echo time info role lastsave lolwut command pubsub keys randomkey dbsize scan flushdb flushall swapdb trimslots
    client script function config slowlog acl multi discard reset unwatch`,
 );
-const AT_FIRST = words('spublish ssubscribe sunsubscribe watch');
+const AT_FIRST = nameSet('spublish ssubscribe sunsubscribe watch');
 
 /** The index of the first key among the arguments; -1 if the command has none, or is not known. @param name in lower case */
 export function firstKeyIndex(name: string, args: readonly string[], kind: Kind): number {
@@ -62,6 +63,16 @@ export function slotOf(name: string, args: readonly string[], kind: Kind): numbe
 export function routedWordCount(kind: Kind): number {
   if (kind === Kind.Publish) return 2;
   return kind === Kind.ScriptCall || kind === Kind.Eval || kind === Kind.ReadOnlyEval ? 4 : Infinity;
+}
+
+/** The words as strings. The large values of a script, and of a write with a key, are left empty: no route depends on them. */
+export function routedArguments(name: string, words: readonly Word[], kind: Kind): readonly string[] {
+  if (words.every((word) => typeof word === 'string')) return words;
+  const args = words.map((word) => (typeof word === 'string' ? word : ''));
+  const keyIndex = firstKeyIndex(name, args, kind);
+  if (!isScript(name) && (kind !== Kind.Write || keyIndex < 0)) return words.map(textOfWord);
+  if (keyIndex >= 0) args[keyIndex] = textOfWord(words[keyIndex]);
+  return args;
 }
 
 export function isScript(name: string): boolean {

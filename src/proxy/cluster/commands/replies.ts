@@ -58,7 +58,12 @@ export function isNull(reply: Buffer): boolean {
 }
 
 export function aggregate(elements: readonly Buffer[], type = '*'): Buffer {
-  return Buffer.concat([encodeReply(`${type}${elements.length}`), ...elements]);
+  return Buffer.concat(withHeader(elements, type));
+}
+
+/** The pieces of an aggregate reply. */
+export function withHeader(elements: readonly Buffer[], type = '*'): Buffer[] {
+  return [encodeReply(`${type}${elements.length}`), ...elements];
 }
 
 /** The content of a bulk string or of a verbatim one. */

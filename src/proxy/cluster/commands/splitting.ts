@@ -1,19 +1,22 @@
 /** Splits MGET, MSET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic. */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
+import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { Kind } from '../../commands/kinds.js';
+import { pooledCopy } from '../../framing/buffer-pool.js';
+import { textOfWord, type Word } from '../../framing/command-scanner.js';
 import { elementsOf, errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
-import { errorReply, OK } from '../../own-replies.js';
+import { encodeReply, errorReply, OK } from '../../own-replies.js';
 import { commandOf, Company, Part } from '../order/part.js';
 import type { Routing } from './job.js';
 import { SPLIT_STEPS } from './keys.js';
-import { aggregate, isUnconfirmed, partlyExecuted, sum } from './replies.js';
+import { bulk, isUnconfirmed, partlyExecuted, sum, withHeader } from './replies.js';
 
 const TOO_LARGE = errorReply("ERR The reply is larger than the proxy's limits of memory");
 
 interface Piece {
   readonly slot: number;
-  readonly args: string[];
+  readonly args: Word[];
   /** The places of its keys among the command's keys. */
   readonly places: number[];
 }
@@ -23,7 +26,7 @@ export function sendSplit(
   routing: Routing,
   number: number,
   name: string,
-  args: readonly string[],
+  args: readonly Word[],
   kind: Kind,
 ): boolean {
   const { dispatcher, map, replies } = routing;
@@ -40,10 +43,12 @@ export function sendSplit(
     return true;
   }
   const answers = new Array<Buffer>(pieces.length);
+  const answerHolds: SharedBuffer[] = [];
   let missing = pieces.length;
   let heldBytes = 0;
   let isTooLarge = false;
   for (const [index, { slot, args: own }] of pieces.entries()) {
+    const holds: SharedBuffer[] = [];
     const onReplies = ([reply]: readonly Buffer[]): void => {
       isTooLarge ||=
         kind === Kind.Read &&
@@ -53,25 +58,37 @@ export function sendSplit(
         answers[index] = reply;
         heldBytes += reply.length;
         replies.count(reply.length);
+        pushAll(answerHolds, holds.splice(0));
       }
+      releaseAll(holds);
       // The invalidation of a key must not pass the reply that has its value.
       if (--missing > 0) return replies.holdMessagesFor(number);
       replies.count(-heldBytes);
-      const joined = isTooLarge
-        ? TOO_LARGE
-        : (failureOf(pieces, answers, kind) ?? join(name, pieces, answers));
+      const failure = isTooLarge ? TOO_LARGE : failureOf(pieces, answers, kind);
+      const joined = failure === null ? join(name, pieces, answers) : [failure];
       if (joined === null) routing.onMismatch(`A shard's reply does not fit its part of '${name}'.`);
-      else replies.reply(number, joined);
+      else replies.reply(number, pooledCopy(memory.pool, joined, answerHolds));
+      releaseAll(answerHolds);
     };
-    dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [commandOf(own, kind)], onReplies }));
+    const command = own.every((word) => typeof word === 'string')
+      ? commandOf(own, kind)
+      : { bytes: pooledCopy(memory.pool, encodeWords(own), holds), kind };
+    dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [command], holds, onReplies }));
   }
   return true;
 }
 
-function piecesOf(args: readonly string[], step: number): Piece[] {
+/** The pieces of a command, with its large arguments as they are. */
+function encodeWords(words: readonly Word[]): Buffer[] {
+  const encode = (word: Word): Buffer[] =>
+    typeof word === 'string' ? [bulk(word)] : [encodeReply(`$${word.length}`), word, encodeReply('')];
+  return [encodeReply(`*${words.length}`), ...words.flatMap(encode)];
+}
+
+function piecesOf(args: readonly Word[], step: number): Piece[] {
   const pieces = new Map<number, Piece>();
   for (let at = 1; at < args.length; at += step) {
-    const slot = keySlot(args[at]);
+    const slot = keySlot(textOfWord(args[at]));
     const piece = pieces.get(slot) ?? { slot, args: [args[0]], places: [] };
     pieces.set(slot, piece);
     pushAll(piece.args, args.slice(at, at + step));
@@ -96,17 +113,17 @@ function failureOf(pieces: readonly Piece[], answers: readonly Buffer[], kind: K
   );
 }
 
-/** Returns null if a reply has the wrong type or the wrong number of values. */
-function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer | null {
-  if (name === 'mset') return answers.every((answer) => answer.equals(OK)) ? OK : null;
+/** Returns the pieces of the reply; null if an answer has the wrong type or the wrong number of values. */
+function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer[] | null {
+  if (name === 'mset') return answers.every((answer) => answer.equals(OK)) ? [OK] : null;
   const type = name === 'mget' ? ReplyType.Array : ReplyType.Integer;
   if (answers.some((answer) => (answer[0] as ReplyType) !== type)) return null;
-  if (name !== 'mget') return sum(answers);
+  if (name !== 'mget') return [sum(answers)];
   const values = new Array<Buffer>(pieces.reduce((count, { places }) => count + places.length, 0));
   for (const [index, { places }] of pieces.entries()) {
     const elements = elementsOf(answers[index]);
     if (elements.length !== places.length) return null;
     for (const [at, value] of elements.entries()) values[places[at]] = value;
   }
-  return aggregate(values);
+  return withHeader(values);
 }

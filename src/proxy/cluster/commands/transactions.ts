@@ -3,7 +3,9 @@
  * moves the whole. The first key fixes the slot.
  */
 import { keySlot } from '../../../base/resp/key-slot.js';
+import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { Kind } from '../../commands/kinds.js';
+import { pooledCopy } from '../../framing/buffer-pool.js';
 import { errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../own-replies.js';
 import type { Lane } from '../lanes/lane.js';
@@ -25,6 +27,8 @@ interface Open {
   readonly commands: PartCommand[];
   /** The commands that have no reply yet: their numbers by their places. They get the server's own if EXEC has arrived with them. */
   readonly unanswered: Map<number, number>;
+  /** The buffers of large commands and replies. */
+  readonly holds: SharedBuffer[];
   slot: number;
   sizeBytes: number;
   hasFailed: boolean;
@@ -68,6 +72,7 @@ export class Transactions {
     this.open = {
       commands: [MULTI],
       unanswered,
+      holds: [],
       slot: this.watch?.slot ?? NO_SLOT,
       sizeBytes: 0,
       hasFailed: false,
@@ -87,20 +92,21 @@ export class Transactions {
     this.routing.dispatcher.submit(part);
   }
 
-  add(number: number, command: PartCommand, slot: number): void {
+  /** Keeps a copy of the command. */
+  add(number: number, { bytes, kind }: PartCommand, slot: number): void {
     const { open, routing } = this;
     const { memory, oversized } = routing.context;
     if (open === null) return;
     if (slot !== NO_SLOT && open.slot !== NO_SLOT && slot !== open.slot)
       return this.refuse(number, CROSS_SLOT);
     if (open.hasFailed) return routing.replies.reply(number, QUEUED);
-    const sizeBytes = command.bytes.length + OVERHEAD_BYTES;
+    const sizeBytes = bytes.length + OVERHEAD_BYTES;
     if (open.sizeBytes + sizeBytes > oversized.limitBytes) return this.refuse(number, TOO_LARGE);
     if (slot !== NO_SLOT) open.slot = slot;
     open.sizeBytes += sizeBytes;
     memory.usedBytes += sizeBytes;
     open.unanswered.set(open.commands.length, number);
-    open.commands.push(command);
+    open.commands.push({ bytes: pooledCopy(memory.pool, [bytes], open.holds), kind });
   }
 
   /** Answers a command of the transaction with an error, which makes EXEC fail. */
@@ -134,16 +140,17 @@ export class Transactions {
         routing.replies.reply(own, reply);
       }
       routing.replies.reply(number, isMoved ? changed : execReplyOf(open, replies, answerer !== null));
+      releaseAll(open.holds);
     };
     const slot = open.slot === NO_SLOT ? MESSAGE_SHARD : open.slot;
     const commands = [...open.commands, EXEC];
     const publishes = commands.some(({ kind }) => kind === Kind.Publish);
     const company = watch !== null || publishes || slot < 0 ? Company.None : Company.Slots;
-    const part = new Part(number, slot, company, { commands, onReplies });
+    const part = new Part(number, slot, company, { commands, holds: open.holds, onReplies });
     if (watch !== null) part.shard = lane.shard;
     if (watch?.wasAsked === true) part.importer = lane.shard;
     this.watch = null;
-    this.free();
+    this.close();
     routing.dispatcher.submit(part);
   }
 
@@ -185,6 +192,11 @@ export class Transactions {
 
   /** Forgets the open transaction. */
   free(): void {
+    if (this.open !== null) releaseAll(this.open.holds);
+    this.close();
+  }
+
+  private close(): void {
     this.routing.context.memory.usedBytes -= this.sizeBytes;
     this.open = null;
   }

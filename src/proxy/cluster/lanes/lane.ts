@@ -7,6 +7,7 @@ import { isBlocking, Kind } from '../../commands/kinds.js';
 import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
 import { unsubscribedChannelOf } from '../../commands/shard-unsubscribe.js';
 import type { ProxyContext } from '../../context.js';
+import { pooledCopy } from '../../framing/buffer-pool.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
@@ -241,7 +242,12 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const { redirection } = this;
     if (redirection !== null) this.isFenced = true;
     if (part.errand !== null) {
-      (this.errandReplies ??= []).push(Buffer.from(bytes.subarray(start, end)));
+      const { holds } = part.errand;
+      const reply = bytes.subarray(start, end);
+      const { pool } = this.owner.context.memory;
+      (this.errandReplies ??= []).push(
+        holds === undefined ? Buffer.from(reply) : pooledCopy(pool, [reply], holds),
+      );
       if (this.errandReplies.length < part.errand.commands.length) return;
     }
     const { errandReplies: replies, busySlots } = this;

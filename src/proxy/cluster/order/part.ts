@@ -1,5 +1,6 @@
 /** The work that goes to one shard as a whole: a client's command, a piece of a split one, or a transaction. */
 import { encodeCommand } from '../../../base/resp/command-writer.js';
+import type { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import type { Kind } from '../../commands/kinds.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
@@ -27,6 +28,8 @@ export interface PartCommand {
 /** Commands of the proxy in the place of the client's bytes. */
 export interface Errand {
   readonly commands: readonly PartCommand[];
+  /** If it is set, large replies lie in buffers of the pool. Their holds are added here, and the errand releases them. */
+  readonly holds?: SharedBuffer[];
   /** Gets a reply for each command, or none if the part was movable and its fixed shard has failed. */
   readonly onReplies: (replies: readonly Buffer[], lane: Lane | null) => void;
 }
