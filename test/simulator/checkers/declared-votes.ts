@@ -3,7 +3,8 @@
  * the lists of two members at least. Then all members of the new list have their votes already. A new member whose own list lacks it
  * may hold its vote meanwhile, but the record must go on listing it, so that it gets the vote back.
  *
- * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it.
+ * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it. If the
+ * operator takes that back, the shard may still carry out exactly the former layout, because the servers learn of the new one later.
  */
 import { hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
 import { parseMemberName, serverName } from '../../../src/member/model/member-list.js';
@@ -27,15 +28,22 @@ export function checkDeclaredVotes(scene: Scene): void {
   });
 }
 
-function problemOfShard({ shards }: ShardedGroup, number: number, record: GroupRecord): string | null {
+function problemOfShard(
+  { shards, formerMembers }: ShardedGroup,
+  number: number,
+  record: GroupRecord,
+): string | null {
   const { list, former, members } = record;
   if (list === undefined || former === null) return null;
   const placed = shards
     .find((shard) => shard.number === number)
     ?.members.map((name) => serverName(name, number));
+  const formerlyPlaced = formerMembers.get(number)?.map((name) => serverName(name, number));
+  const followsFormerLayout = formerlyPlaced?.toSorted().join() === list.names.toSorted().join();
   for (const { id, name } of former.members) {
     if (name === undefined || hasMember(record, id) || members.some((each) => each.name === name)) continue;
-    if (placed?.some((each) => each === name) === true)
+    const wasReplaced = followsFormerLayout && !list.names.includes(name);
+    if (placed?.some((each) => each === name) === true && !wasReplaced)
       return `${name} loses its vote, although the layout has it`;
     const late = list.names.find((listed) => !former.members.some((each) => each.name === listed));
     if (late !== undefined) return `${name} loses its vote before ${late} has one`;

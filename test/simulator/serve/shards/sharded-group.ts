@@ -25,6 +25,8 @@ export class ShardedGroup extends ServedMachines {
   readonly machines: readonly WatchedMachine[];
   /** The newest one that any member has committed. */
   layout: ShardedLayout | null = null;
+  /** By shard: its members before their last change. */
+  readonly formerMembers = new Map<number, NamedShard['members']>();
   readonly slotOwners: SlotOwners;
   /** The writes that a machine had not certainly synced when it lost power. */
   private readonly unsynced = new Set<Write>();
@@ -114,7 +116,7 @@ export class ShardedGroup extends ServedMachines {
     const { world } = this;
     for (const machine of this.machines) {
       const layout = this.layoutAt(machine.name);
-      if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.layout = layout;
+      if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.adopt(layout);
       if (layout !== null) this.noteRemovals(machine, layout);
       const placedCount = layout?.shards.filter((shard) => isOn(shard, machine.name)).length ?? 1;
       const loaded = this.serversOn(machine.name).filter(hasLoaded);
@@ -133,6 +135,14 @@ export class ShardedGroup extends ServedMachines {
 
   protected serversOn(machine: string): SimulatedMember[] {
     return this.world.parts.members.filter(({ host }) => host.name === machine);
+  }
+
+  private adopt(layout: ShardedLayout): void {
+    for (const { number, members } of this.shards) {
+      const next = layout.shards.find((shard) => shard.number === number);
+      if (next?.members.join() !== members.join()) this.formerMembers.set(number, members);
+    }
+    this.layout = layout;
   }
 
   private layoutAt(machine: string): ShardedLayout | null {
