@@ -101,8 +101,14 @@ export class Sender {
     return (
       queue.sent === queue.tail &&
       this.blockedKind === null &&
+      !this.awaitsDiscard &&
       (!route.isReadOnly || queue.partialKind === Kind.Read)
     );
+  }
+
+  /** If the user may not call DISCARD, the server would queue the commands after it. */
+  private get awaitsDiscard(): boolean {
+    return this.aborted.size > 0;
   }
 
   /** Takes over the state that the link has got in its setup. */
@@ -124,7 +130,7 @@ export class Sender {
     if (queue.head === queue.sent) this.isInTransaction = state.transaction !== null;
     // Commands after a blocking one wait here. A server would not execute them either, and so their outcome is known if the link breaks.
     while (queue.sent < queue.tail && (state.blocking === null || this.blockedKind === null)) {
-      if (this.askedFor?.needsStreamEnds === true) break;
+      if (this.askedFor?.needsStreamEnds === true || this.awaitsDiscard) break;
       if (this.wantsId && queue.kindOf(queue.sent) !== Kind.Login) this.askForId();
       if (!session.prepare(link)) break;
       const first = queue.sent;

@@ -76,6 +76,15 @@ it.each([
   expect(group.proxy.counters.replyMismatches).toBe(0);
 });
 
+it('a command after an EXEC that has lost its WATCH is not queued if the user may not call DISCARD', () => {
+  const group = new ProxiedGroup();
+  const [admin, client] = [group.connect(MASTER), group.connect()];
+  admin.call('ACL SETUSER app on nopass ~* +@all -discard');
+  client.pipeline('AUTH app any', 'WATCH k', 'MULTI');
+  admin.call('CLIENT KILL TYPE normal');
+  expect(client.pipeline('SET k v', 'EXEC', 'INCR n', 'GET k')).toEqual(['QUEUED', null, 1, null]);
+});
+
 it('a recovered SELECT applies to the next link, although an earlier command is sent again', () => {
   const group = new ProxiedGroup();
   const client = group.connect();
