@@ -1,6 +1,6 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
-import { lossTimesOf } from '../../../operations/backup/format/lost-shards.js';
+import { describeLost, lossTimesOf } from '../../../operations/backup/format/lost-shards.js';
 import { isMidRestore, recipientsOf } from '../../../operations/backup/format/snapshots.js';
 import type { Gap, Window } from '../../../operations/backup/format/timeline.js';
 import type { Manifest } from '../../../operations/backup/format/types.js';
@@ -137,8 +137,8 @@ function gapText({ fromMs, toMs, kind }: Gap): string {
 }
 
 function lossText({ lostShards }: Overview, atMs: number): string {
-  const { length } = lostShards.filter(({ lastMs }) => lastMs === atMs);
-  return `the history of ${length === 1 ? 'a shard' : `${length} shards`} ends; before it: --until ${formatMoment(atMs)}`;
+  const lost = lostShards.filter(({ lastMs }) => lastMs === atMs);
+  return `the history of ${describeLost(lost)} ends; before it: --until ${formatMoment(atMs)}`;
 }
 
 function markText({ command, database, beforeMs }: Flush): string {

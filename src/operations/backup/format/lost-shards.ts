@@ -1,10 +1,13 @@
 /**
- * Finds the shards of a cluster that came back without their data. Later restore points are valid, but lack those keys, so they
- * must not replace the last one that has them. Pure.
+ * Finds the shards that came back without their data. Later restore points are valid, but lack those keys, so they must not replace
+ * the last one that has them. A source that is no cluster is one shard. Pure.
  */
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { Histories, type Contents } from './histories.js';
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import type { SlotRanges, Span } from './types.js';
+
+const ALL_SLOTS: SlotRanges = [[0, SLOT_COUNT - 1]];
 
 export interface LostShard {
   /** The last restore point with the shard's data. */
@@ -12,12 +15,14 @@ export interface LostShard {
   /** Its last snapshot, and its slots at that time. */
   readonly snapshotId: string;
   readonly slots: SlotRanges;
+  /** The source is no cluster. */
+  readonly isWholeSource: boolean;
 }
 
 /** Oldest first. A loss ends when a later snapshot of its slots has at least half as many keys again. */
 export function lostShardsOf(contents: Contents): LostShard[] {
   const histories = new Histories(contents);
-  const snapshots = contents.manifests.flatMap(snapshotsOf).filter((each) => slotsOf(each) !== undefined);
+  const snapshots = contents.manifests.flatMap(snapshotsOf);
   const spans = contents.summaries.flatMap((summary) => summary.spans);
   const wholeTimesMs = contents.manifests.filter(({ isWhole }) => isWhole).map(({ atMs }) => atMs);
   const isRelated = ({ position }: StoredSnapshot, replid: string): boolean =>
@@ -42,11 +47,14 @@ export function lostShardsOf(contents: Contents): LostShard[] {
     if (laterSpans.length === 0 && !wholeTimesMs.some((atMs) => atMs > lastMs)) continue;
     // A shard that has given its slots away leaves no gap.
     if (laterSpans.some(({ fromMs }) => fromMs <= lastMs)) continue;
+    const isWholeSource = slotsOf(snapshot) === ALL_SLOTS;
+    // A single Redis server begins a new history at each restart, also with its data.
+    if (isWholeSource && snapshots.find(({ atMs }) => atMs > lastMs)?.keys !== 0) continue;
     const isBack = snapshots.some(
       (later) =>
         later.atMs > lastMs && (lastSpan === null || !isIn(later, lastSpan)) && replaces(later, snapshot),
     );
-    if (!isBack) lost.push({ lastMs, snapshotId: snapshot.id, slots: slotsOf(snapshot) ?? [] });
+    if (!isBack) lost.push({ lastMs, snapshotId: snapshot.id, slots: slotsOf(snapshot), isWholeSource });
   }
   return lost.sort((a, b) => a.lastMs - b.lastMs);
 }
@@ -56,14 +64,20 @@ export function lossTimesOf(shards: readonly LostShard[]): number[] {
   return [...new Set(shards.map(({ lastMs }) => lastMs))];
 }
 
-function slotsOf({ slots, ownedSlots }: StoredSnapshot): SlotRanges | undefined {
-  return slots ?? ownedSlots;
+/** The subject of a sentence about shards that were lost together. */
+export function describeLost(shards: readonly LostShard[]): string {
+  if (shards.length > 1) return `${shards.length} shards`;
+  return shards[0].isWholeSource ? 'the source' : 'a shard';
+}
+
+function slotsOf({ slots, ownedSlots }: StoredSnapshot): SlotRanges {
+  return slots ?? ownedSlots ?? ALL_SLOTS;
 }
 
 /** Whether a snapshot has at least half of its share of the keys of an earlier one. */
 function replaces(later: StoredSnapshot, earlier: StoredSnapshot): boolean {
-  const slots = slotsOf(earlier) ?? [];
-  const share = overlapOf(slots, slotsOf(later) ?? []) / Math.max(1, overlapOf(slots, slots));
+  const slots = slotsOf(earlier);
+  const share = overlapOf(slots, slotsOf(later)) / Math.max(1, overlapOf(slots, slots));
   const expectedKeys = share * (earlier.keys ?? 0);
   return expectedKeys > 0 && 2 * (later.keys ?? Infinity) >= expectedKeys;
 }

@@ -15,7 +15,7 @@ import { MARKER_KEY } from '../format/restore-marker.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
-import { timelineOf, type Gap } from '../format/timeline.js';
+import { timelineOf } from '../format/timeline.js';
 import {
   emptyText,
   formatMoment,
@@ -74,11 +74,6 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         warn(
           `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
         );
-      const gap = untilMs === null && empty === undefined ? gapBeforeEmptyStart(catalog, plan) : undefined;
-      if (gap !== undefined)
-        warn(
-          `The source was empty after a gap in the backups, so this restore point may lack its earlier keys. To restore them, use --until ${formatMoment(gap.fromMs)}.`,
-        );
       const unowned = unownedSlotsText(plan.parts.map((part) => part.slots ?? part.snapshot.slots));
       if (unowned !== null) warn(`This restore point ${unowned}.`);
       const parts = needed.map((part) => partOf(platform, place, part, plan.atMs, warn));
@@ -95,15 +90,6 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, lostShards, readAccess };
     },
   };
-}
-
-/** A group whose members have all lost their disks begins empty, and may archive to the same location. */
-function gapBeforeEmptyStart(catalog: Catalog, { parts }: RestorePlan): Gap | undefined {
-  const [{ snapshot, slots }] = parts;
-  if (slots !== null || snapshot.slots !== null || snapshot.keys !== 0) return undefined;
-  return timelineOf(catalog).gaps.find(
-    ({ kind, fromMs, toMs }) => kind === 'missing' && fromMs < snapshot.atMs && snapshot.atMs <= toMs,
-  );
 }
 
 /** Only the stream of the marker's shard shows that a whole restore was incomplete. */

@@ -12,7 +12,7 @@ import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Words } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
-import { lossTimesOf, type LostShard } from '../format/lost-shards.js';
+import { describeLost, lossTimesOf, type LostShard } from '../format/lost-shards.js';
 import { formatMoment } from '../listing/overview.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { Contents, slotMask, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
@@ -229,9 +229,9 @@ export function warnOfLostShards(shards: readonly LostShard[], observer: Restore
     const slots = lost.flatMap((shard) => shard.slots).sort(([a], [b]) => a - b);
     const ranges = slots.map(([first, last]) => `${first}-${last}`).join(',');
     const selection = slotMask(slots).includes(0) ? `--slots ${ranges || 'RANGES'} ` : '';
-    const [subject, owner] = lost.length === 1 ? ['a shard', 'its'] : [`${lost.length} shards`, 'their'];
+    const owner = lost.length === 1 ? 'its' : 'their';
     observer.onWarning(
-      `The history of ${subject} ended at ${formatMoment(lastMs)}, so this restore point may lack ${owner} keys. ` +
+      `The history of ${describeLost(lost)} ended at ${formatMoment(lastMs)}, so this restore point may lack ${owner} keys. ` +
         `To restore them, use ${selection}--until ${formatMoment(lastMs)}.`,
     );
   }

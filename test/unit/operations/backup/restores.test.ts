@@ -273,7 +273,8 @@ describe('retention beside a restore', () => {
   });
 });
 
-it('a restore names the last restore point before its source came back empty', async () => {
+it('a restore names the last restore point before its source came back empty, and retention spares it', async () => {
+  world.call('master', 'MSET', 'd', '4', 'e', '5');
   const follower = backups.follow(server);
   await follower.untilCurrent();
   world.kill('master');
@@ -283,8 +284,10 @@ it('a restore names the last restore point before its source came back empty', a
   world.call('master', 'SET', 'c', '3');
   await follower.untilCurrent();
   await follower.stop();
+  await backups.pass(5000);
+  await backups.backUp(server, 1000);
   await backups.restore(server, { isDryRun: true });
-  const [, until] = /may lack its earlier keys. .* --until (\S+)\.$/.exec(backups.warnings.at(-1)!)!;
+  const [, until] = /^The history of the source ended .* --until (\S+)\.$/.exec(backups.warnings.at(-1)!)!;
   await backups.restore(server, { untilMs: Date.parse(until) });
   expect(world.call('master', 'MGET', 'a', 'b', 'c')).toEqual(['1', '2', null]);
 });
