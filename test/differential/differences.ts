@@ -71,6 +71,12 @@ const DATA_COMMANDS: readonly Difference[] = [
     subjects: [/^xread .*\+/i],
   },
   {
+    oracles: ['redis'],
+    reason: 'It lacks the id `+`, so it has no error of its own for that id in XREADGROUP.',
+    subjects: [/^xreadgroup .*\+/i],
+    theirs: /Invalid stream ID/,
+  },
+  {
     oracles: ['valkey9'],
     reason:
       'It keeps an ENTRIESREAD that is too high, and shows a negative lag. Redis 8.8 lowers the number.',

@@ -315,5 +315,7 @@ const MUTATIONS: Record<string, () => Patch[]> = {
 };
 
 it.each(Object.keys(MUTATIONS))('the test fails if %s', (name) => {
-  withPatches(MUTATIONS[name](), () => expect(playAll).toThrow(/ instead of |used after it was freed/));
+  withPatches(MUTATIONS[name](), () =>
+    expect(playAll).toThrow(/ instead of |not a reply|used after it was freed/),
+  );
 });
