@@ -204,7 +204,7 @@ export class LinkSetup {
     if (link.isClosed) return;
     resubscribe(this.conversation, link, {
       ask: (command, onReply) => this.ask(command, onReply),
-      demand: (command) => this.demand(command),
+      demand: (command, onReply) => this.demand(command, onReply),
       abandon: (reason) => this.owner.abandon(reason),
     });
     if (!link.isClosed) this.restoreTransaction();

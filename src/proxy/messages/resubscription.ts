@@ -26,7 +26,7 @@ export function listen({ state }: Conversation, link: ServerLink): void {
 /** The steps of a link's setup that this needs. */
 interface Setup {
   ask(command: readonly string[], onReply: (reply: Buffer) => void): void;
-  demand(command: readonly string[]): void;
+  demand(command: readonly string[], onReply: () => void): void;
   abandon(reason: string): void;
 }
 
@@ -37,7 +37,12 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
   place?.onNewLink(resumes);
   if (!isSubscribed) return;
   const refuse = (cause: string): void => setup.abandon(missedMessages(cause));
-  if (!resumes && closesAtGap(context, isDurable)) return refuse('its last server has kept none for it');
+  const refuseGap = (): void => refuse('its last server has kept none for it');
+  if (!resumes && closesAtGap(context, isDurable)) return refuseGap();
+  // The server may have become durable since the proxy has asked. It then names a place before it confirms a subscription.
+  const checkMode = (): void => {
+    if (!resumes && place?.isKnown === true) refuseGap();
+  };
   link.isListener = resumes || (place !== null && isVedette);
   if (link.isListener) {
     setup.ask(['SESSION', 'LISTEN', ...(resumes ? ['PAUSED'] : [])], (reply) => {
@@ -45,7 +50,7 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
     });
   }
   for (const [command, channels] of Object.entries(subscriptions)) {
-    for (const channel of channels) setup.demand([command, channel]);
+    for (const channel of channels) setup.demand([command, channel], checkMode);
   }
   if (resumes) {
     setup.ask(place.replayCommand, (reply) => {

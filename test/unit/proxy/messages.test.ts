@@ -249,6 +249,18 @@ it.each([false, true])(
   },
 );
 
+it('a subscriber is closed at a gap if the group has become durable since the proxy connected', () => {
+  const group = new Group([]);
+  const { world } = group;
+  const subscriber = group.connect(['SUBSCRIBE news']);
+  // A master that lacks replicas disconnects its clients, and has told them no place.
+  for (const count of [3, 1]) {
+    for (const name of SERVERS) world.call(name, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', count);
+    world.advance(5000);
+  }
+  expect([subscriber.isClosed, group.closings]).toEqual([true, expect.stringContaining('has kept none')]);
+});
+
 it('a replica that has caught up from the log of its master keeps the later messages', () => {
   const group = new Group([DURABLE, 'appendonly yes', 'repl-backlog-size 16kb']);
   const { world } = group;
