@@ -1,5 +1,5 @@
 /**
- * Finds the arguments that a script reads. It can only pass the others to `redis.call`, so they need no Lua string
+ * Finds the arguments that a script reads. It can only measure the others, or pass them to `redis.call`, so they need no Lua string
  * (forwarded-argument.ts). Any use that is not known here counts as a read.
  */
 import { parse } from './lua/parser.js';
@@ -20,9 +20,9 @@ export type ArgumentReads = ReadonlySet<number> | 'all';
 /** These give no access to the globals, and load no further code. */
 const HARMLESS_GLOBALS: ReadonlySet<string> = new Set([
   ...API_NAMES,
-  ...'KEYS ARGV assert error ipairs next pairs pcall select setmetatable tonumber tostring type unpack'.split(
-    ' ',
-  ),
+  'KEYS',
+  'ARGV',
+  ...'assert error ipairs next pairs pcall select setmetatable tonumber tostring type unpack'.split(' '),
   ...'bit cjson cmsgpack math os string struct table'.split(' '),
 ]);
 
@@ -136,7 +136,7 @@ class ReadFinder {
         this.visit(expression.target);
         if (expression.method !== null || !this.isCaller(expression.target))
           return this.visitAll(expression.args);
-        return expression.args.forEach((each) => this.visitForwarded(each));
+        return expression.args.forEach((each) => this.visitUnread(each));
       case 'function':
         return this.visitFunction(expression.body);
       case 'table':
@@ -144,12 +144,14 @@ class ReadFinder {
           expression.items.flatMap((item) => (item.kind === 'entry' ? [item.key, item.value] : item.value)),
         );
       case 'binary':
-      case 'comparison':
       case 'and':
       case 'or':
         return this.visitAll([expression.left, expression.right]);
+      case 'comparison':
+        if (!testsPresence(expression)) return this.visitAll([expression.left, expression.right]);
+        return this.visitUnread(expression.left);
       case 'length':
-        return this.isList(expression.operand) ? undefined : this.visit(expression.operand);
+        return this.isList(expression.operand) ? undefined : this.visitUnread(expression.operand);
       case 'not':
       case 'negate':
       case 'single':
@@ -159,8 +161,8 @@ class ReadFinder {
     }
   }
 
-  /** The value is an argument of `redis.call`. */
-  private visitForwarded(expression: Expression): void {
+  /** The script does not need the bytes of the value. */
+  private visitUnread(expression: Expression): void {
     if (expression.kind === 'index' && this.isList(expression.object)) this.visit(expression.key);
     else if (expression.kind === 'call' && this.unpacksList(expression))
       this.visitAll(expression.args.slice(1));
@@ -189,6 +191,12 @@ class ReadFinder {
     const isCallName = key.kind === 'constant' && (key.value === 'call' || key.value === 'pcall');
     return isCallName && API_NAMES.some((name) => isGlobal(object, name));
   }
+}
+
+/** No large argument is nil or empty. */
+function testsPresence({ operator, right }: Expression & { kind: 'comparison' }): boolean {
+  const isAbsence = right.kind === 'constant' && (right.value === undefined || right.value === '');
+  return isAbsence && (operator === '==' || operator === '~=');
 }
 
 function isGlobal(expression: Expression, name: string): boolean {

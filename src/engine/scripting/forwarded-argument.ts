@@ -1,5 +1,5 @@
 /**
- * A large argument that its script can only pass to `redis.call`. It stays in the request. As a string it would take new memory
+ * A large argument that its script can only measure, or pass to `redis.call`. It stays in the request. As a string it would take new memory
  * outside of V8's heap, and each 64 MiB of that start a full collection.
  */
 import { NO_BYTES } from '../../base/resp/byte-ranges.js';
@@ -11,7 +11,7 @@ export class ForwardedArgument extends Userdata {
     readonly index: number,
     public bytes: Buffer,
   ) {
-    super('userdata', 'userdata: forwarded argument');
+    super('userdata', 'userdata: forwarded argument', bytes.length);
   }
 
   /** The script outlasts its request. */

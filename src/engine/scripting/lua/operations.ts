@@ -6,7 +6,7 @@
 import { LuaTable } from './table.js';
 import type { Machine } from './machine.js';
 import { numberToString, stringToNumber } from './numbers.js';
-import { typeName, type LuaValue } from './value.js';
+import { Userdata, typeName, type LuaValue } from './value.js';
 import { compareBytes } from '../../../base/resp/ascii.js';
 
 export type ArithmeticEvent = '__add' | '__sub' | '__mul' | '__div' | '__mod' | '__pow';
@@ -148,6 +148,10 @@ export function negate(machine: Machine, value: LuaValue, at: number): void {
 }
 
 export function lengthOf(machine: Machine, value: LuaValue, at: number): void {
+  if (value instanceof Userdata && value.length !== undefined) {
+    machine.current.stack[at] = value.length;
+    return;
+  }
   const handler = metamethod(machine, value, '__len');
   if (handler === undefined) machine.failOnOperand('get length of', value, 1);
   machine.invoke(handler, [value], { kind: 'registers', at, count: 1 });

@@ -12,6 +12,8 @@ export class Userdata {
     readonly typeName: 'userdata',
     /** The result of `tostring`. */
     readonly label: string,
+    /** The result of `#`, if the value has one. */
+    readonly length?: number,
   ) {}
 }
 
