@@ -15,3 +15,7 @@ export const MIGRATION_RECORD_PREFIX = 'migration ';
 export function isRecord(request: Request, prefix: string): boolean {
   return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, prefix);
 }
+
+export function recordCommand(record: string): string[] {
+  return ['REPLCONF', 'CAPA', record];
+}

@@ -12,7 +12,7 @@ import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { MIGRATION_RECORD_PREFIX } from '../../replication/stream-records.js';
+import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/stream-records.js';
 import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';
@@ -66,7 +66,10 @@ export class MigrationTarget implements Gate {
     snapshots.ownFields.set(MIGRATION_FIELD, () => (hasRecord() ? JSON.stringify(this.record) : ''));
     snapshots.ownFields.set(KEEPS_EXPIRED_FIELD, () => (server.isMigrating ? '1' : ''));
     const { baseCommands } = snapshots;
-    snapshots.baseCommands = () => [...baseCommands(), ...(hasRecord() ? [recordCommand(this.record)] : [])];
+    snapshots.baseCommands = () => [
+      ...baseCommands(),
+      ...(hasRecord() ? [migrationCommand(this.record)] : []),
+    ];
   }
 
   refusal(client: Client, command: Command): string | null {
@@ -203,7 +206,7 @@ export class MigrationTarget implements Gate {
       this.change(outcome);
       server.keyspace.dirty++;
       server.dispatcher.suppressPropagation();
-      server.propagation.add(NO_DATABASE, recordCommand(outcome));
+      server.propagation.add(NO_DATABASE, migrationCommand(outcome));
     }
     if (failure !== null) client.reply.error(`UNAPPLIED ${failure}`);
     return failure === null;
@@ -237,6 +240,6 @@ function argumentOf(request: Request, index: number): Buffer {
 }
 
 /** Stock replicas and backups ignore an unknown capability. */
-function recordCommand(changes: MigrationRecord): string[] {
-  return ['REPLCONF', 'CAPA', MIGRATION_RECORD_PREFIX + JSON.stringify(changes)];
+function migrationCommand(changes: MigrationRecord): string[] {
+  return recordCommand(MIGRATION_RECORD_PREFIX + JSON.stringify(changes));
 }

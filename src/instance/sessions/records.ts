@@ -10,7 +10,7 @@
  */
 import type { CommandWriter } from '../../base/resp/command-writer.js';
 import type { Payload } from '../../base/resp/payload.js';
-import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
+import { recordCommand, SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import { allocateBytes, copyBytes, withView } from '../../base/resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';
@@ -138,10 +138,6 @@ export function endedRecord(ids: readonly string[]): string {
 /** Adds a record to the present execution unit. */
 export function propagateRecord(propagation: Propagation, record: string): void {
   propagation.add(NO_DATABASE, recordCommand(record));
-}
-
-export function recordCommand(record: string): string[] {
-  return ['REPLCONF', 'CAPA', record];
 }
 
 /** Writes the command of {@link recordCommand} for a record of two parts. */

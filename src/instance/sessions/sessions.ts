@@ -4,6 +4,7 @@
  * A session runs on one connection to one master. Every server that has its writes knows its state. When the connection has
  * broken, the proxy asks the present master for that state, and continues in a new session.
  */
+import { recordCommand } from '../../replication/stream-records.js';
 import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { SESSIONS_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
@@ -21,7 +22,6 @@ import {
   parseRecord,
   propagateRecord,
   readRecord,
-  recordCommand,
   splitRecords,
   StateEncoder,
   withEntries,
