@@ -58,7 +58,7 @@ const megabytes = (bytes) => (bytes / 2 ** 20).toFixed(0);
 
 export function memoryLine({ name, oursBytes, stockBytes }) {
   const [ours, stock] = [oursBytes, stockBytes].map((bytes) => megabytes(bytes).padStart(4));
-  return `${name.padEnd(32)} ours ${ours} MB   stock ${stock} MB   ours/stock ${fixed(stockBytes / oursBytes)}`;
+  return `${name.padEnd(32)} ours ${ours} MB   stock ${stock} MB   ratio ${fixed(stockBytes / oursBytes)}`;
 }
 
 export function markdownOfMemory(results) {
@@ -67,7 +67,7 @@ export function markdownOfMemory(results) {
       values: name,
       'Vedette, MB': megabytes(oursBytes),
       'Valkey, MB': megabytes(stockBytes),
-      ratio: fixed(oursBytes / stockBytes),
+      ratio: fixed(stockBytes / oursBytes),
     })),
   );
 }
