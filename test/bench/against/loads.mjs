@@ -126,8 +126,8 @@ export const LOADS = [
     at: 'group',
     unit: 'GET and SET',
     open: loneGetAndSet,
-    warmUpCount: 200,
-    count: 320,
+    warmUpCount: 4000,
+    count: 4000,
   },
   {
     name: 'group-large-values',
