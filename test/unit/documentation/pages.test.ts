@@ -159,10 +159,10 @@ test('comments, messages, samples and the chart name only pages and headings tha
   expect(GUIDES.filter((page) => hasMoved(page) && shipped.includes(page))).toEqual([]);
 });
 
-test('only the steps of an upgrade and the origins of figures name earlier releases', () => {
+test('only the steps of an upgrade name earlier releases', () => {
   const namesEarlier = (page: string): boolean =>
     (textOf(page).match(/(?<![\d.])0\.\d+\.\d+(?!\.?\d)/g) ?? []).some((named) => named !== version);
-  const pages = ['README.md', ...GUIDES, ...REFERENCE].filter((page) => page !== 'docs/performance.md');
+  const pages = ['README.md', ...GUIDES, ...REFERENCE];
   expect(pages.filter(namesEarlier)).toEqual(['docs/upgrade.md']);
 });
 
