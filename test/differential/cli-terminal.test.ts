@@ -2,7 +2,7 @@
  * vedette-cli and redis-cli in a terminal. The same keys on the same server must give the same screen, history file
  * and exit status. Comments explain each difference that is removed before the comparison.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/apps/topologies/member.js';
@@ -17,7 +17,6 @@ needs('redis', 'script');
 
 const platform = createNodePlatform();
 const vedetteCli = fileURLToPath(new URL('../../bin/vedette-cli', import.meta.url));
-/** Both programs check whether they run in a terminal, so the tests need one. */
 
 const servers = new RealServers();
 let server: Member;
@@ -91,8 +90,7 @@ async function runSession(
 ): Promise<Outcome> {
   await server.call('FLUSHALL');
   await server.call('CONFIG', 'RESETSTAT');
-  const home = `${servers.directory}/${program}-${platform.random.hex(4)}`;
-  mkdirSync(home, { recursive: true });
+  const home = mkdtempSync(`${servers.directory}/${program}-`);
   // redis-cli has the hints of 7.0 and vedette-cli those of 7.2. test/unit/apps/vedette-cli/help tests the hints.
   writeFileSync(`${home}/preferences`, ':set nohints\n');
   const command = program === 'redis-cli' ? [program] : [process.execPath, vedetteCli];
