@@ -1,19 +1,18 @@
 /**
  * Describes the public interface: the exports of the package with their members, the options and variables of the executables,
  * the commands and directives, the routes and metrics, the JSON of the status, and the values of the chart.
- * `npm run release:record` writes it to test/compatibility/VERSION-COMMIT/interface.json. A test compares every later version with it.
+ * A test compares it with the records in test/compatibility/VERSION-COMMIT/interface.json.
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import RedisParser from 'redis-parser';
 import ts from 'typescript';
 import { createNodePlatform } from '../dist/base/platform/node/index.js';
 import { runVedette } from '../dist/apps/vedette/program.js';
-import { releaseFolder, ROOT } from './released-folder.mjs';
+import { ROOT } from './released-folder.mjs';
 import { describeSites } from './released-routes.mjs';
 
 const START_ATTEMPTS = 400;
@@ -254,10 +253,4 @@ function request(socketPath, line) {
     socket.on('data', (chunk) => parser.execute(chunk));
     socket.once('error', reject);
   });
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const directory = releaseFolder();
-  mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, 'interface.json'), `${JSON.stringify(await describeInterface(), null, 1)}\n`);
 }

@@ -28,7 +28,7 @@ const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
-  from: '6b698dff',
+  from: '939b20ac',
   'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),
