@@ -12,4 +12,4 @@ export const OLD_RELEASE =
   'Upgrade the whole group one release at a time, or stop all of it and then upgrade';
 
 /** The version of Vedette, as in package.json. */
-export const VEDETTE_VERSION = '0.6.0';
+export const VEDETTE_VERSION = '0.7.0';
