@@ -27,6 +27,8 @@ export const LINES = {
     'durable-witness':
       'host and port of the [witness](../production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master switches over before it shuts down',
+    'data-loss-guards':
+      'no automatic step destroys the only copy of data; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
     'aof-checksum':

@@ -49,6 +49,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'memory-limit-floor': 'maxmemory',
   'cluster-node-timeout': '--down-after',
   'availability-zone': '--zone',
+  'data-loss-guards': 'vedette group accept-loss',
   appendonly: 'appendfsync',
   daemonize: 'conf/vedette.service',
   supervised: 'conf/vedette.service',

@@ -21,6 +21,7 @@ export const replicationDirectives = {
   'replica-announce-ip': optionalText({ alias: 'slave-announce-ip' }),
   'replica-announce-port': integer({ default: 0, min: 0, max: 65535, alias: 'slave-announce-port' }),
   'replica-announced': yesNo(true),
+  'data-loss-guards': yesNo(true),
   'replica-refuse-empty-master': yesNo(false),
   'replica-ignore-maxmemory': yesNo(true, { alias: 'slave-ignore-maxmemory' }),
   'replica-lazy-flush': yesNo(false, { alias: 'slave-lazy-flush', effect: 'none' }),
