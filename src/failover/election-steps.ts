@@ -17,7 +17,7 @@ export interface Elector {
 
 /** The state of the group at the time of an input. */
 export interface ElectionFacts {
-  /** The failure of the master is agreed upon (ODOWN). */
+  /** The failure of the master is agreed upon (ODOWN), or proved by its loss of data. */
   readonly confirmed: boolean;
   /** False in TILT mode: the election starts nothing and decides nothing. */
   readonly acting: boolean;
@@ -43,10 +43,10 @@ export interface ElectionFacts {
 
 /**
  * `automatic`: after agreement. `forced`: ordered, without votes. `accepting-loss`: the same, and acknowledged writes may be
- * lost. `coordinated`: ordered, with votes.
+ * lost. `planned`: ordered, without votes, and the master switches over if it answers. `coordinated`: ordered, with votes.
  */
 export type ElectionMode = 'automatic' | OrderedMode;
-export type OrderedMode = 'forced' | 'accepting-loss' | 'coordinated';
+export type OrderedMode = 'forced' | 'accepting-loss' | 'planned' | 'coordinated';
 
 export type ElectionInput =
   /** The facts changed, or `Election.wakeAtMs` has come. */

@@ -499,7 +499,7 @@ export class Election {
 }
 
 function isWithoutVotes(mode: ElectionMode): boolean {
-  return mode === 'forced' || mode === 'accepting-loss';
+  return mode !== 'automatic' && mode !== 'coordinated';
 }
 
 /** Whether the group needs another configuration than the one with the present master. */

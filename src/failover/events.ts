@@ -101,7 +101,7 @@ export type FailoverOccurrence =
   | { readonly kind: 'found-dead'; readonly master: PeerReference }
   /** The same, but the timeout applies, because so many early failovers came just before. */
   | { readonly kind: 'chain-stopped'; readonly master: PeerReference; readonly failovers: number }
-  /** The master has come back empty, and this replica keeps the data. */
+  /** The master has come back with less than this replica has. */
   | { readonly kind: 'master-refused'; readonly master: PeerReference; readonly peer: PeerReference }
   /** A node of a cluster that has failed for long is no member any more. */
   | { readonly kind: 'node-forgotten'; readonly master: PeerReference; readonly peer: PeerReference }

@@ -7,10 +7,12 @@ import type { EligibilityLimits, ReplicaFacts } from './replica-ranking.js';
 export type Succession =
   /** A replica is ordered to become master. */
   | 'promotion'
-  /** The same, even if acknowledged writes are lost (durable groups). */
+  /** The same, even if acknowledged writes are lost. */
   | 'lossy-promotion'
   /** The living master is ordered to hand over. */
   | 'hand-over'
+  /** The same, but a replica is promoted if the master does not answer. */
+  | 'planned-hand-over'
   /** A replica is the master already, and only the configuration is missing. */
   | 'adoption';
 
@@ -23,6 +25,10 @@ export interface LedReplica extends ReplicaFacts {
   /** It reports the promoted replica as its master, and whether that link is up. */
   readonly followsPromoted: boolean;
   readonly masterLinkUp: boolean;
+  /** Its next INFO will show whether it may get an order. */
+  readonly isAwaited?: boolean;
+  /** It must get no order, because that could destroy data. */
+  readonly isLeftAlone?: boolean;
 }
 
 export interface LeadershipFacts {
@@ -37,6 +43,9 @@ export interface LeadershipFacts {
   readonly isMasterLost: boolean;
   /** The master of a durable group takes no connections, so an order to hand over has no effect. */
   readonly isMasterClosed: boolean;
+  /** For how long the master has not answered. */
+  readonly masterSilentMs: number;
+  readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;
   /** How many replicas may synchronise with the new master at a time; at least one always may. */
@@ -46,10 +55,11 @@ export interface LeadershipFacts {
 export type LeadershipInput =
   /** The facts changed, or {@link Leadership.wakeAtMs} has come. */
   | { readonly kind: 'look' }
-  /**
-   * The replica refused the promotion, or the master refused the coordinated failover.
-   * `isUnsafe`: the replica may lack an acknowledged write.
-   */
+  /** The master refused FAILOVER or the fence. `isUnavailable`: it refuses writes too. */
+  | { readonly kind: 'master-refused'; readonly text: string; readonly isUnavailable: boolean }
+  /** The master takes no more writes, and its stream ends at this offset. */
+  | { readonly kind: 'master-fenced'; readonly offset: bigint }
+  /** `isUnsafe`: the replica may lack an acknowledged write. */
   | { readonly kind: 'promotion-refused'; readonly text: string; readonly isUnsafe: boolean }
   /** The replica of a durable group replied that it leads. */
   | { readonly kind: 'promotion-accepted' }
@@ -77,6 +87,12 @@ export type LeadershipAction =
   /** Order the live master to hand over to the replica. */
   | { readonly do: 'hand-over'; readonly replica: string; readonly timeoutMs: number }
   | { readonly do: 'cancel-hand-over' }
+  /** Make the master a replica of nobody, so that it takes no writes while its replicas catch up. */
+  | { readonly do: 'fence'; readonly replica: string }
+  /** Make the fenced server the master again. */
+  | { readonly do: 'unfence' }
+  /** Make the replaced master follow the promoted replica, if it answers. */
+  | { readonly do: 'demote-master'; readonly to: string; readonly isFenced: boolean }
   /** The master and this replica have exchanged their roles by themselves, which neither their files nor their clients know. */
   | { readonly do: 'complete-hand-over'; readonly replica: string }
   /** Write the configuration with this replica as master and `epoch` to disk, then pass `then` in. */

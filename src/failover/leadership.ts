@@ -13,6 +13,9 @@
  * servers save their roles only afterwards. If a replica has become master without this sentinel, only the configuration is
  * missing.
  *
+ * A switchover loses no write: the master runs FAILOVER. If it refuses that, it is fenced by REPLICAOF, which sentinels may
+ * always send, and the replica is promoted when it has the master's last byte.
+ *
  * Pure: facts and the time go in, actions come out.
  */
 import type { Epoch } from './epoch.js';
@@ -43,6 +46,13 @@ const MAX_CHOICES = 3;
  */
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
+/** A planned failover is forced when the master has not answered for this time. */
+const MASTER_SILENCE_MS = 2000;
+/** The limits of the time for which a planned failover stops writes while the replica catches up. */
+const MIN_CATCH_UP_MS = 1000;
+const MAX_CATCH_UP_MS = 5000;
+const NOT_CAUGHT_UP = 'the replica has not caught up with the master in time';
+
 interface RefusedChoice {
   readonly replica: string;
   readonly text: string;
@@ -54,6 +64,13 @@ type Stage =
       readonly sinceMs: number;
       /** The previous choice, which lacked acknowledged writes. */
       readonly refused: RefusedChoice | null;
+    }
+  | {
+      readonly name: 'draining';
+      readonly sinceMs: number;
+      readonly replica: string;
+      /** The end of the fenced master's stream; null before its reply. */
+      readonly offset: bigint | null;
     }
   | { readonly name: 'sending-promotion'; readonly sinceMs: number; readonly replica: string }
   | {
@@ -74,7 +91,9 @@ type Stage =
 
 export class Leadership {
   readonly epoch: Epoch;
-  #succession: Succession;
+  #succession: Exclude<Succession, 'planned-hand-over'>;
+  readonly #isPlanned: boolean;
+  #isFenced = false;
   /** The choice only considers INFO from this time on. */
   #freshSinceMs: number;
   #choices = 0;
@@ -91,7 +110,8 @@ export class Leadership {
    */
   constructor(epoch: Epoch, nowMs: number, freshSinceMs: number, succession: Succession) {
     this.epoch = epoch;
-    this.#succession = succession;
+    this.#isPlanned = succession === 'planned-hand-over';
+    this.#succession = succession === 'planned-hand-over' ? 'hand-over' : succession;
     this.#freshSinceMs = freshSinceMs;
     this.#stage = { name: 'selecting', sinceMs: nowMs, refused: null };
   }
@@ -107,6 +127,11 @@ export class Leadership {
 
   get acceptsLoss(): boolean {
     return this.#succession === 'lossy-promotion';
+  }
+
+  /** The master has been ordered to run FAILOVER, which has not ended yet. */
+  get isMasterPaused(): boolean {
+    return this.#succession === 'hand-over' && this.#stage.name === 'awaiting-promotion';
   }
 
   /** The chosen replica; null before the choice. */
@@ -133,6 +158,7 @@ export class Leadership {
   /** Whether the failover waits for the next INFO of this replica. */
   watches(replica: string): boolean {
     switch (this.#stage.name) {
+      case 'draining':
       case 'sending-promotion':
       case 'awaiting-promotion':
         return this.#stage.replica === replica;
@@ -151,11 +177,15 @@ export class Leadership {
     switch (stage.name) {
       case 'selecting': {
         const freshDeadlineMs = stage.sinceMs + FRESH_REPORT_TIMEOUT_MS;
-        return nowMs < freshDeadlineMs ? freshDeadlineMs : stage.sinceMs + ANY_REPORT_TIMEOUT_MS;
+        const anyDeadlineMs = stage.sinceMs + ANY_REPORT_TIMEOUT_MS;
+        if (nowMs >= anyDeadlineMs && this.#isPlanned) return nowMs + FRESH_REPORT_TIMEOUT_MS;
+        return nowMs < freshDeadlineMs ? freshDeadlineMs : anyDeadlineMs;
       }
       case 'sending-promotion':
       case 'awaiting-promotion':
         return stage.sinceMs + this.#promotionTimeoutMs(facts);
+      case 'draining':
+        return stage.sinceMs + this.#drainTimeoutMs(stage, facts);
       case 'recording':
         return stage.retryAtMs;
       case 'reconfiguring':
@@ -167,7 +197,7 @@ export class Leadership {
 
   step(input: LeadershipInput, nowMs: number, facts: LeadershipFacts): LeadershipAction[] {
     const actions: LeadershipAction[] = [];
-    this.#take(input, nowMs, actions);
+    this.#take(input, nowMs, facts, actions);
     if (!facts.acting) return actions;
     let before: Stage;
     do {
@@ -177,10 +207,16 @@ export class Leadership {
     return actions;
   }
 
-  #take(input: LeadershipInput, nowMs: number, actions: LeadershipAction[]): void {
+  #take(input: LeadershipInput, nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
     switch (input.kind) {
       case 'look':
+        return;
+      case 'master-refused':
+        this.#takeRefusal(input, nowMs, facts, actions);
+        return;
+      case 'master-fenced':
+        if (stage.name === 'draining') this.#stage = { ...stage, offset: input.offset };
         return;
       case 'promotion-accepted':
         if (stage.name === 'awaiting-promotion') this.#record(stage.replica, nowMs, actions);
@@ -203,6 +239,8 @@ export class Leadership {
         );
         if (this.#succession === 'hand-over' || this.#isAdopted)
           actions.push({ do: 'complete-hand-over', replica: stage.replica });
+        else if (!facts.limits.membersOnly)
+          actions.push({ do: 'demote-master', to: stage.replica, isFenced: this.#isFenced });
         return;
       case 'configuration-not-recorded':
         if (stage.name === 'recording') this.#stage = { ...stage, retryAtMs: nowMs + RECORD_RETRY_MS };
@@ -210,15 +248,53 @@ export class Leadership {
     }
   }
 
+  #takeRefusal(
+    { text, isUnavailable }: Extract<LeadershipInput, { kind: 'master-refused' }>,
+    nowMs: number,
+    facts: LeadershipFacts,
+    actions: LeadershipAction[],
+  ): void {
+    const stage = this.#stage;
+    if (
+      this.#succession !== 'hand-over' ||
+      (stage.name !== 'awaiting-promotion' && stage.name !== 'draining')
+    )
+      return;
+    this.#isFenced = false;
+    // The members of a durable group lose no write in a promotion either.
+    if (facts.limits.membersOnly ? isForbidden(text) : isUnavailable && this.#isPlanned) {
+      this.#promoteInstead(nowMs, actions);
+    } else if (stage.name === 'draining' || facts.limits.membersOnly) {
+      this.#abortRefused(text, actions);
+    } else {
+      this.#isFenced = true;
+      this.#stage = { name: 'draining', sinceMs: nowMs, replica: stage.replica, offset: null };
+      actions.push({ do: 'fence', replica: stage.replica });
+    }
+  }
+
+  #promoteInstead(nowMs: number, actions: LeadershipAction[]): void {
+    this.#succession = 'promotion';
+    this.#chooseAgain(null, nowMs, actions);
+  }
+
   #look(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
+    const mayForce = this.#isPlanned || facts.limits.membersOnly;
+    if (mayForce && this.#awaitsMaster && facts.masterSilentMs >= MASTER_SILENCE_MS) {
+      if (this.isMasterPaused) actions.push({ do: 'cancel-hand-over' });
+      this.#promoteInstead(nowMs, actions);
+      return;
+    }
     if (this.#succession === 'hand-over' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
       // The master has died just before or after the order. The group's own election keeps its writes.
-      this.#succession = 'promotion';
-      this.#chooseAgain(null, nowMs, actions);
+      this.#promoteInstead(nowMs, actions);
       return;
     }
     switch (stage.name) {
+      case 'draining':
+        this.#drain(stage, nowMs, facts, actions);
+        return;
       case 'selecting':
         this.#select(stage, nowMs, facts, actions);
         return;
@@ -241,10 +317,43 @@ export class Leadership {
     }
   }
 
+  get #awaitsMaster(): boolean {
+    return (
+      this.#succession === 'hand-over' && !['recording', 'reconfiguring', 'over'].includes(this.#stage.name)
+    );
+  }
+
+  #drain(
+    stage: Extract<Stage, { name: 'draining' }>,
+    nowMs: number,
+    facts: LeadershipFacts,
+    actions: LeadershipAction[],
+  ): void {
+    const replica = facts.replicas.find(({ name }) => name === stage.replica);
+    if (replica !== undefined && stage.offset !== null && replica.offset >= stage.offset) {
+      this.#succession = 'promotion';
+      this.#stage = { name: 'sending-promotion', sinceMs: nowMs, replica: stage.replica };
+    } else if (nowMs >= stage.sinceMs + this.#drainTimeoutMs(stage, facts)) {
+      this.#abort({ cause: 'promotion-failed', why: 'timeout', text: NOT_CAUGHT_UP }, actions);
+    }
+  }
+
+  /** Other sentinels suspect a master whose writes are paused for the whole down-after period. */
+  #catchUpMs({ failoverTimeoutMs, downAfterMs }: LeadershipFacts): number {
+    if (!this.#isPlanned) return failoverTimeoutMs;
+    return Math.min(Math.max(MIN_CATCH_UP_MS, downAfterMs / 2), MAX_CATCH_UP_MS);
+  }
+
+  /** A master that does not reply has failed by the end of the longer time. */
+  #drainTimeoutMs({ offset }: Extract<Stage, { name: 'draining' }>, facts: LeadershipFacts): number {
+    return Math.min(this.#catchUpMs(facts), MAX_CATCH_UP_MS) + (offset === null ? MASTER_SILENCE_MS : 0);
+  }
+
   #limits(nowMs: number, facts: LeadershipFacts): EligibilityLimits {
     return {
       ...facts.limits,
       membersOnly: facts.limits.membersOnly && !this.acceptsLoss,
+      maxMasterLinkDownMs: this.acceptsLoss ? Infinity : facts.limits.maxMasterLinkDownMs,
       isDataAwaited: facts.limits.isDataAwaited ?? this.#succession === 'hand-over',
       maxInfoAgeMs: Math.min(facts.limits.maxInfoAgeMs, Math.max(0, nowMs - this.#freshSinceMs)),
     };
@@ -281,7 +390,11 @@ export class Leadership {
       return;
     }
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
-    const best = ranked[0];
+    // Only a replica with a link can catch up.
+    const best =
+      this.#succession === 'hand-over' && !limits.membersOnly
+        ? ranked.find(({ masterLinkUp }) => masterLinkUp)
+        : ranked.at(0);
     // A replica also looks silent if this sentinel was too busy to ask it. Its reply is worth more than another election.
     const awaited = refused.some(
       ({ refusal }) => refusal.kind === 'stale-info' || (refusal.kind === 'silent' && best === undefined),
@@ -290,6 +403,16 @@ export class Leadership {
     const isUrgent = best !== undefined && this.#succession !== 'hand-over';
     const patienceMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;
     if (awaited && nowMs < stage.sinceMs + patienceMs) return;
+    if (best === undefined && ranked.length > 0) {
+      // A replica may just be connecting, and a silent master may turn out to have failed.
+      if (
+        nowMs < stage.sinceMs + ANY_REPORT_TIMEOUT_MS ||
+        (this.#isPlanned && facts.masterSilentMs > ANY_REPORT_TIMEOUT_MS / 2)
+      )
+        return;
+      this.#abortRefused('no eligible replica is connected to the master', actions);
+      return;
+    }
     if (best === undefined) {
       const refusals = refused.map(({ replica, refusal }) => ({ replica: replica.name, refusal }));
       this.#abort({ cause: 'no-good-replica', refusals }, actions);
@@ -322,7 +445,7 @@ export class Leadership {
   ): void {
     const replica = facts.replicas.find(({ name }) => name === stage.replica);
     if (this.#abortIfPromotionFailed(replica, stage.sinceMs, nowMs, facts, actions)) return;
-    if (replica === undefined || !replica.connected) return;
+    if (replica === undefined || !replica.connected || replica.isAwaited === true) return;
     this.#stage = {
       name: 'awaiting-promotion',
       sinceMs: nowMs,
@@ -331,7 +454,7 @@ export class Leadership {
     };
     actions.push(
       this.#succession === 'hand-over'
-        ? { do: 'hand-over', replica: stage.replica, timeoutMs: facts.failoverTimeoutMs }
+        ? { do: 'hand-over', replica: stage.replica, timeoutMs: Math.ceil(this.#catchUpMs(facts)) }
         : {
             do: 'promote',
             replica: stage.replica,
@@ -371,7 +494,14 @@ export class Leadership {
       return true;
     }
     if (nowMs >= sinceMs + this.#promotionTimeoutMs(facts)) {
-      this.#abort({ cause: 'promotion-failed', why: 'timeout', text: 'no promotion in time' }, actions);
+      this.#abort(
+        {
+          cause: 'promotion-failed',
+          why: 'timeout',
+          text: this.isMasterPaused && this.#isPlanned ? NOT_CAUGHT_UP : 'no promotion in time',
+        },
+        actions,
+      );
       return true;
     }
     return false;
@@ -381,7 +511,10 @@ export class Leadership {
     return this.#stage.name === 'awaiting-promotion' && durable !== null && connected;
   }
 
-  #promotionTimeoutMs({ failoverTimeoutMs, limits }: LeadershipFacts): number {
+  #promotionTimeoutMs(facts: LeadershipFacts): number {
+    const { failoverTimeoutMs, limits } = facts;
+    if (this.#isPlanned && this.#succession === 'hand-over')
+      return this.#catchUpMs(facts) + MASTER_SILENCE_MS;
     return limits.membersOnly && this.#succession !== 'hand-over'
       ? Math.min(failoverTimeoutMs, DURABLE_PROMOTION_TIMEOUT_MS)
       : failoverTimeoutMs;
@@ -440,14 +573,18 @@ export class Leadership {
   }
 
   #abort(reason: AbortReason, actions: LeadershipAction[]): void {
-    const handingOver = this.#succession === 'hand-over' && this.#stage.name === 'awaiting-promotion';
+    if (this.isMasterPaused) actions.push({ do: 'cancel-hand-over' });
+    if (this.#isFenced) actions.push({ do: 'unfence' });
     this.#stage = { name: 'over' };
-    if (handingOver) actions.push({ do: 'cancel-hand-over' });
     actions.push(
       { do: 'report', occurrence: { kind: 'aborted', reason } },
       { do: 'give-up', noGoodReplica: reason.cause === 'no-good-replica' },
     );
   }
+}
+
+function isForbidden(error: string): boolean {
+  return error.startsWith('NOPERM') || error.startsWith('ERR unknown command');
 }
 
 function entered(stage: LeaderStage, replica: string | null): LeadershipAction {

@@ -39,7 +39,9 @@ export class Reconfigurations {
     facts: LeadershipFacts,
     actions: LeadershipAction[],
   ): readonly LedReplica[] {
-    const others = facts.replicas.filter(({ name }) => name !== promoted);
+    const others = facts.replicas.filter(
+      ({ name, isLeftAlone }) => name !== promoted && isLeftAlone !== true,
+    );
     for (const replica of others) this.#followProgress(replica, nowMs, facts, actions);
     this.#sendOrders(promoted, others, nowMs, facts, actions);
     return others.filter(({ name, suspected }) => !suspected && this.stageOf(name) !== 'done');
@@ -90,9 +92,9 @@ export class Reconfigurations {
       const stage = this.stageOf(name);
       if (!suspected && (stage === 'sent' || stage === 'in-progress')) inFlight++;
     }
-    for (const { name, connected, reportNumber } of others) {
+    for (const { name, connected, isAwaited, reportNumber } of others) {
       if (inFlight >= Math.max(1, facts.parallelSyncs)) return;
-      if (!connected || this.#progress.has(name)) continue;
+      if (!connected || isAwaited === true || this.#progress.has(name)) continue;
       this.#progress.set(name, { stage: 'sent', sentMs: nowMs, sentAtReport: reportNumber });
       inFlight++;
       actions.push({ do: 'point', replica: name, to: promoted }, report(name, 'sent'));

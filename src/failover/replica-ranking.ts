@@ -31,6 +31,8 @@ export interface ReplicaFacts {
   readonly priority: number;
   /** It says itself that it has never had its master's dataset, and reports priority 0 for that reason. */
   readonly isUnsynchronised?: boolean;
+  /** Why its data rule it out; null if they do not. */
+  readonly historyProblem?: string | null;
   /** The operator prefers a master in its zone. */
   readonly isInPreferredZone: boolean;
   /** `durable-handicap`: lower is better. Sentinels do not know it. */
@@ -77,6 +79,8 @@ export type ReplicaRefusal =
   | { readonly kind: 'master-link-down'; readonly forMs: number; readonly limitMs: number }
   /** It has not synchronised since its process started. */
   | { readonly kind: 'never-synchronised' }
+  /** It is far behind, or is not the group's. */
+  | { readonly kind: 'history'; readonly reason: string }
   /** It has no data of the master, and another replica has. */
   | { readonly kind: 'without-data' }
   /** It may lack acknowledged writes. `isDurable` is false for a server that is not in durable mode. */
@@ -111,9 +115,7 @@ export function rankReplicas<Facts extends ReplicaFacts>(
   }
   ranked.sort((a, b) => compareReplicas(a, b, limits.isDataAwaited));
   // Replicas without the group's data sort last, so the first one lacks the data only if all ranked ones do.
-  const isDataElsewhere = refused.some(
-    ({ replica, refusal }) => hasGroupData(replica) && refusal.kind !== 'down',
-  );
+  const isDataElsewhere = refused.some(({ replica }) => hasGroupData(replica) && !replica.suspected);
   if (ranked.length === 0 || hasGroupData(ranked[0]) || !isDataElsewhere) return { ranked, refused };
   for (const replica of ranked) refused.push({ replica, refusal: { kind: 'without-data' } });
   return { ranked: [], refused };
@@ -143,6 +145,8 @@ function historyTermOf({ durable }: ReplicaFacts): Term | null {
 
 /** The first reason against a replica; null if it is eligible. */
 export function refusalOf(replica: ReplicaFacts, limits: EligibilityLimits): ReplicaRefusal | null {
+  const { historyProblem = null } = replica;
+  if (historyProblem !== null && replica.connected) return { kind: 'history', reason: historyProblem };
   if (replica.suspected) return { kind: 'down' };
   if (!replica.connected) return { kind: 'disconnected' };
   if (replica.silentMs > limits.maxSilentMs) {
@@ -238,6 +242,8 @@ export function describeRefusal(refusal: ReplicaRefusal): string {
       return `link down ${seconds(refusal.forMs)} s of ${seconds(refusal.limitMs)} s allowed`;
     case 'never-synchronised':
       return 'never synchronised with its master since its start';
+    case 'history':
+      return refusal.reason;
     case 'without-data':
       return 'has none of the data, and another replica has';
     case 'no-member':

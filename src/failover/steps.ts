@@ -68,8 +68,8 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   },
   'chain-stopped': { signs: { '-down-when-refused': 'several masters died in a row: the timeout applies' } },
   'master-refused': {
-    signs: { '+empty-master': 'the master has come back empty' },
-    told: () => 'the master has come back empty',
+    signs: { '+empty-master': 'the master has come back without its data' },
+    told: () => 'the master has come back without its data',
     hasSubject: true,
     opens: true,
   },

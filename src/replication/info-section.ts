@@ -42,6 +42,7 @@ export function writeReplicationFields(info: InfoWriter, server: Server, replica
   writeReplicas(info, server, replication);
   info.field('master_failover_state', replication.failover.stateName);
   writeHistory(info, server, replication);
+  if (server.config.values['data-loss-guards']) info.field('data_loss_guards', 'yes');
   const zone = server.config.values['availability-zone'];
   if (zone !== '') info.field('availability_zone', zone);
 }

@@ -1,6 +1,7 @@
 /** Adds a sentinel to a server: reads its configuration lines, registers its commands and its INFO section. */
 import { replicationPort } from '../base/config/client-port.js';
 import type { ConfigLine } from '../base/config/errors.js';
+import { ANNOTATION } from '../base/config/rewriter.js';
 import { textFromBytes } from '../base/resp/ascii.js';
 import { INFO_ORDER } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
@@ -16,13 +17,15 @@ export interface CreateSentinelOptions {
   readonly server: Server;
   /** The `sentinel ...` lines of the configuration. */
   readonly lines: readonly ConfigLine[];
+  /** The comments with the histories of its groups. */
+  readonly annotations: readonly string[];
 }
 
 /**
  * Makes a sentinel that is served by `server`. It watches nothing before its `start`.
  * @throws {ConfigFileError} for the first line that is not valid
  */
-export function createSentinel({ server, lines }: CreateSentinelOptions): Sentinel {
+export function createSentinel({ server, lines, annotations }: CreateSentinelOptions): Sentinel {
   const { platform, config, log, pubsub } = server;
   const periods = defaultPeriods();
   const configuration = readConfiguration(lines, {
@@ -41,7 +44,11 @@ export function createSentinel({ server, lines }: CreateSentinelOptions): Sentin
     processId: server.runId,
     port: () => replicationPort(config.values),
   });
-  config.addRewriteSource(() => configurationLines(sentinel.describe(), sentinel.formerMasters));
+  sentinel.historyStore.restore(annotations);
+  config.addRewriteSource(() => [
+    ...configurationLines(sentinel.describe(), sentinel.formerMasters),
+    { option: ANNOTATION, lines: sentinel.historyStore.takeLines().map((text) => ({ text, force: true })) },
+  ]);
   server.commands.register(sentinelCommands(sentinel));
   server.info.add(INFO_ORDER.sentinel, sentinelInfoSection(sentinel));
   server.shutdown.addParticipant({

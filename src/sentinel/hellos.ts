@@ -10,6 +10,7 @@ import type { WatchedInstance } from './instances/instance.js';
 import { isRemote } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
+import type { Replica } from './instances/replica.js';
 import { serverHelloGapMs } from './periods.js';
 import type { Sentinel } from './sentinel.js';
 
@@ -28,6 +29,7 @@ export type HelloContext = Pick<
   | 'checkSoon'
   | 'events'
   | 'failovers'
+  | 'historyChecks'
   | 'isWatched'
   | 'learnEpoch'
   | 'ledger'
@@ -65,6 +67,9 @@ export class Hellos {
   /** When the next hello to an instance is due; null while it cannot be sent. */
   dueMs(instance: WatchedInstance): number | null {
     if (!instance.link.isUp || instance.link.isOverloaded) return null;
+    if (instance.role !== 'sentinel' && !this.sentinel.historyChecks.carriesHellos(instance)) return null;
+    // A master that has paused writes would hold the hello, and all commands behind it.
+    if (instance.role === 'master' && instance.leadership?.isMasterPaused === true) return null;
     if (instance.lastHelloMs === null) return -Infinity;
     const gapMs = instance.role === 'sentinel' ? this.sentinel.periods.publishMs : this.#serverGapMs;
     return instance.lastHelloMs + gapMs;
@@ -105,8 +110,11 @@ export class Hellos {
     instance.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
   }
 
-  /** Takes a hello from a subscription or directly from a sentinel. Malformed hellos are ignored. */
-  take(payload: string): void {
+  /**
+   * Takes a hello. Malformed ones are ignored.
+   * @param server the server whose subscription has delivered it; null if it came directly from a sentinel
+   */
+  take(payload: string, server: MonitoredMaster | Replica | null = null): void {
     const hello = parseHello(payload);
     if (hello === null) {
       this.#logRefusal(payload);
@@ -116,6 +124,7 @@ export class Hellos {
       this.sentinel.mistakes.checkHello(hello);
       return;
     }
+    if (server !== null && !this.sentinel.historyChecks.noteHello(server, hello)) return;
     const master = this.sentinel.masters.get(hello.masterName);
     if (master === undefined || this.#isFromPredecessor(hello)) return;
     const { resolver } = this.sentinel;

@@ -15,7 +15,15 @@ import type { Sentinel } from './sentinel.js';
 
 export type LostInstancesContext = Pick<
   Sentinel,
-  'addReplica' | 'events' | 'forget' | 'isWatched' | 'nowMs' | 'removePeer' | 'resolver' | 'store'
+  | 'addReplica'
+  | 'events'
+  | 'forget'
+  | 'historyChecks'
+  | 'isWatched'
+  | 'nowMs'
+  | 'removePeer'
+  | 'resolver'
+  | 'store'
 >;
 
 /** A name that the sentinel does not monitor, because it had the IP address of another server of the group. */
@@ -116,6 +124,7 @@ export class LostInstances {
     else {
       master.replicas.delete(instance.name);
       this.sentinel.forget(instance);
+      this.sentinel.historyChecks.review(master);
     }
     this.sentinel.store.save();
   }

@@ -33,6 +33,9 @@ import { ConfigurationMistakes } from './configuration-mistakes.js';
 import { SentinelEventPublisher } from './event-publisher.js';
 import { Failovers } from './failover/failovers.js';
 import { GROUP_CHANGED } from './hello.js';
+import { GroupHistory } from './history/group-history.js';
+import { HistoryChecks } from './history/history-checks.js';
+import { HistoryStore } from './history/history-store.js';
 import { Hellos } from './hellos.js';
 import type { InstanceWatcher, WatchedInstance } from './instances/instance.js';
 import type { PingAnswer } from './instances/instance-link.js';
@@ -98,6 +101,8 @@ export class Sentinel implements InstanceWatcher {
   readonly reports: ReportHandler = new ReportHandler(this);
   readonly failovers: Failovers = new Failovers(this);
   readonly hellos: Hellos = new Hellos(this);
+  readonly historyChecks: HistoryChecks = new HistoryChecks(this);
+  readonly historyStore: HistoryStore = new HistoryStore(this);
   readonly senderChecks: SenderChecks = new SenderChecks(this);
   readonly addressChecks: AddressChecks = new AddressChecks(this);
   readonly masterSwitcher: MasterSwitcher = new MasterSwitcher(this);
@@ -172,12 +177,17 @@ export class Sentinel implements InstanceWatcher {
   close(): void {
     this.#heartbeat?.cancel();
     this.scripts.close();
+    this.historyStore.close();
     for (const master of this.masters.values()) this.#forgetGroup(master);
     this.#scheduler.close();
   }
 
   nowMs(): number {
     return this.platform.clock.monotonicMs();
+  }
+
+  get hasGuards(): boolean {
+    return this.config.values['data-loss-guards'];
   }
 
   /** The port in this sentinel's hellos. */
@@ -225,6 +235,7 @@ export class Sentinel implements InstanceWatcher {
   #judge(instance: WatchedInstance, master: MonitoredMaster, nowMs: number): void {
     const changed = this.#detector.judge(instance, master, nowMs, this.#inputClock.limit(nowMs));
     if (instance.role === 'sentinel') this.downQueries.runDue(instance, nowMs);
+    if (changed && instance.role !== 'sentinel') this.historyChecks.review(master);
     if (instance !== master) {
       if (changed) this.failovers.look(master);
       return;
@@ -286,6 +297,7 @@ export class Sentinel implements InstanceWatcher {
       }
     } else {
       instance.infoAsked = 0;
+      instance.identifiedSinceMs = null;
       this.reports.ask(instance);
     }
   }
@@ -312,7 +324,7 @@ export class Sentinel implements InstanceWatcher {
 
   helloReceived(instance: WatchedInstance, payload: string): void {
     if (payload === GROUP_CHANGED) this.reports.askAll(groupOf(instance));
-    else this.hellos.take(payload);
+    else this.hellos.take(payload, instance.role === 'sentinel' ? null : instance);
   }
 
   #logPingProblem(instance: WatchedInstance, text: string): void {
@@ -451,6 +463,9 @@ export class Sentinel implements InstanceWatcher {
     master.infoAsOfMs = null;
     master.infoText = '';
     master.durable = null;
+    master.dataset = null;
+    master.record = null;
+    master.history = new GroupHistory();
     master.reportedRole = 'master';
     master.reportedRoleSinceMs = this.nowMs();
     master.rebootedSinceMs = null;

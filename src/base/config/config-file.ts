@@ -15,7 +15,7 @@ import { ConfigFileError, ConfigFileUnreadable } from './errors.js';
 import type { ConfigLine } from './errors.js';
 import { NOT_UTF8, isUtf8, textOfFile } from './file-text.js';
 import { newerLineProblem } from './newer-directives.js';
-import { trimLine } from './rewriter.js';
+import { ANNOTATION, trimLine } from './rewriter.js';
 import { directiveNameOf } from './server-config.js';
 import type { ServerConfig } from './server-config.js';
 import { findConflict } from './conflicts.js';
@@ -37,6 +37,8 @@ export interface OtherLines {
   readonly renamedCommands: readonly ConfigLine[];
   readonly users: readonly ConfigLine[];
   readonly sentinel: readonly ConfigLine[];
+  /** The comments with a sentinel's state. */
+  readonly annotations: readonly string[];
   /** Messages for the log, which is opened later. */
   readonly warnings: readonly string[];
 }
@@ -101,6 +103,7 @@ class ConfigReader implements LoadedLines {
   readonly renamedCommands: ConfigLine[] = [];
   readonly users: ConfigLine[] = [];
   readonly sentinel: ConfigLine[] = [];
+  readonly annotations: string[] = [];
   readonly warnings: string[] = [];
   readonly places = new Map<DirectiveName, ConfigLine>();
 
@@ -120,6 +123,7 @@ class ConfigReader implements LoadedLines {
   readLines(text: string, openFiles: readonly string[], includedFrom: string | null): void {
     text.split('\n').forEach((rawLine, index) => {
       const line = trimLine(rawLine);
+      if (line.startsWith(ANNOTATION)) this.annotations.push(line);
       if (line === '' || line.startsWith('#')) return;
       const place = { text: line, lineNumber: index + 1, includedFrom };
       const words = splitWords(line);

@@ -44,7 +44,7 @@ export interface SentinelService extends Service {
 
 export function composeSentinelServer({ platform, config, log, lines }: ServiceParts): SentinelService {
   const server = createSentinelCore({ platform, config, log });
-  const sentinel = createSentinel({ server, lines: lines.sentinel });
+  const sentinel = createSentinel({ server, lines: lines.sentinel, annotations: lines.annotations });
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
   return {

@@ -14,7 +14,8 @@ import { ACCEPTED_LOSS, describeRefusals } from '../events.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import { DeferredReplies } from './deferred-replies.js';
-import { subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
+import { promotionOverride } from '../history/overrides.js';
+import { answerWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const failoverSubcommands: SubcommandGroup = (sentinel) => [
   subcommand('is-master-down-by-addr', questionHandler(sentinel)),
@@ -98,25 +99,36 @@ const MODES: ReadonlyMap<string, OrderedMode> = new Map([
 ]);
 
 /**
- * The living master of a durable group hands over, so that no client sees an error. That needs the votes of other
- * sentinels. Without them a replica takes over from the master, and no acknowledged write is lost either.
+ * A master that answers switches over, so that no write is lost. In a durable group that takes the votes of other sentinels.
+ * Without them a replica takes over from the master, and no acknowledged write is lost either.
  */
-function usualMode(master: MonitoredMaster): OrderedMode {
+function usualMode(master: MonitoredMaster, hasGuards: boolean): OrderedMode {
   const { settings, peers, leadingTerm, suspected, link } = master;
-  if (!master.isDurable || leadingTerm === null || suspected || !link.isUp) return 'forced';
+  if (suspected) return 'forced';
+  if (!master.isDurable) {
+    const isServing = master.reportedRole === 'master' && !link.refusals.hasBegun;
+    return hasGuards && isServing ? 'planned' : 'forced';
+  }
+  if (leadingTerm === null || !link.isUp) return 'forced';
   const reachable = 1 + [...peers.values()].filter(({ elector }) => elector.reachable).length;
   return reachable >= votesNeeded(peers.size + 1, settings.quorum) ? 'coordinated' : 'forced';
 }
 
-function orderFailover({ reply }: Client, sentinel: Sentinel, master: MonitoredMaster, args: string[]): void {
+function orderFailover(client: Client, sentinel: Sentinel, master: MonitoredMaster, args: string[]): void {
+  const { reply } = client;
+  const { hasGuards } = sentinel;
   const mode =
-    args.length === 3 ? usualMode(master) : args.length === 4 ? MODES.get(toLowerAscii(args[3])) : undefined;
+    args.length === 3
+      ? usualMode(master, hasGuards)
+      : args.length === 4
+        ? MODES.get(toLowerAscii(args[3]))
+        : undefined;
   if (mode === undefined) {
     reply.error(wrongArgumentCount('sentinel|failover'));
     return;
   }
   const acceptsLoss = mode === 'accepting-loss';
-  if (acceptsLoss && !master.isDurable) {
+  if (acceptsLoss && !master.isDurable && !hasGuards) {
     reply.error('ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0');
     return;
   }
@@ -132,7 +144,17 @@ function orderFailover({ reply }: Client, sentinel: Sentinel, master: MonitoredM
   }
   sentinel.log.notice(`Executing user requested FAILOVER of '${master.name}'`);
   if (acceptsLoss) sentinel.log.warning(`ACCEPT-LOSS: ${ACCEPTED_LOSS}`);
+  const answer = (problem: string | null): void => {
+    const override = mode === 'planned' ? `. ${promotionOverride(master.name)}` : '';
+    if (problem !== null) reply.error(`ERR The master has not changed: ${problem}${override}`);
+    else if (acceptsLoss) reply.simple(`OK ${ACCEPTED_LOSS}`);
+    else reply.ok();
+  };
+  // OK means that the master has changed, except where Redis's early reply is wanted.
+  if (hasGuards && sentinel.simulatedCrashes.size === 0) {
+    answerWhenReady(client, (ready) => sentinel.failovers.order(master, mode, ready), answer);
+    return;
+  }
   sentinel.failovers.order(master, mode);
-  if (acceptsLoss) reply.simple(`OK ${ACCEPTED_LOSS}`);
-  else reply.ok();
+  answer(null);
 }

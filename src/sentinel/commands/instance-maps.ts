@@ -15,6 +15,7 @@ export type Fields = [name: string, value: string | number | bigint][];
 /** Redis Sentinel's names for the stages of a failover. */
 const STATE_NAMES: Readonly<Record<Leadership['stage'], string>> = {
   selecting: 'select_slave',
+  draining: 'send_slaveof_noone',
   'sending-promotion': 'send_slaveof_noone',
   'awaiting-promotion': 'wait_promotion',
   recording: 'wait_promotion',
@@ -116,6 +117,16 @@ function replicaFields(replica: Replica): Fields {
     ['slave-priority', replica.priority],
     ['slave-repl-offset', replica.offset],
     ['replica-announced', replica.announced ? 1 : 0],
+    ...historyFields(replica),
+  ];
+}
+
+/** Only servers that a guard holds back have these. */
+function historyFields({ verdict }: Replica): Fields {
+  if (!('reason' in verdict)) return [];
+  return [
+    ['history', verdict.kind],
+    ['history-reason', verdict.reason],
   ];
 }
 

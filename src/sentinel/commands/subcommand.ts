@@ -58,7 +58,7 @@ const SUBCOMMANDS = {
   failover: [
     'master-name',
     -3,
-    'Fails over without asking other sentinels, or, COORDINATED, with the help of the master.',
+    'Replaces the master, without a loss if it answers. ACCEPT-LOSS also promotes a replica that lacks writes.',
   ],
   debug: ['[data{parameter value}...]', -2, 'Shows or changes periods and limits in milliseconds.'],
   'simulate-failure': [

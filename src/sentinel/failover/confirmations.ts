@@ -61,8 +61,15 @@ export class Confirmations {
 }
 
 /** In a durable group the terms of the servers decide, and no confirmation is needed. */
-function isReturnedMaster({ master, isFormerMaster, reportedRole, lastCorrectedMs }: Replica): boolean {
-  if (!master.settings.downWhenRefused || !isFormerMaster || reportedRole !== 'master') return false;
+function isReturnedMaster({
+  master,
+  isFormerMaster,
+  record,
+  reportedRole,
+  lastCorrectedMs,
+}: Replica): boolean {
+  if (!master.expectsReturns || reportedRole !== 'master') return false;
+  if (!isFormerMaster && record?.past !== 'replaced') return false;
   return lastCorrectedMs === null && !master.failoverInProgress && !master.isDurable;
 }
 

@@ -22,12 +22,17 @@ import { ReplyError } from '../../client/reply.js';
 import { earlier } from '../instance-scheduler.js';
 import { NOTHING } from '../configuration/persistent-state.js';
 import type { MonitoredMaster } from '../instances/master.js';
+import type { Replica } from '../instances/replica.js';
+import { joinHostPort } from '../instances/address.js';
+import { parseInfo } from '../instances/info-report.js';
+import { describeAbort } from '../events.js';
 import { durableOutlook, type DurableOutlook } from './durable-outlook.js';
 import { GroupFacts, leadershipFacts, rankGroup, successionOf } from './group-facts.js';
 import {
   becomeMaster,
   completeHandOver,
   disconnectClients,
+  fence,
   followLeader,
   followMaster,
   isUnsafe,
@@ -42,6 +47,8 @@ import type { Sentinel } from '../sentinel.js';
 const CRASH_EXIT_CODE = 99;
 /** Masters that die together are suspected within one ping period. Their elections share an epoch for this long. */
 const EPOCH_SHARING_MS = 1000;
+/** A master counts as answering while its oldest open PING is younger than this. */
+const ANSWERING_MS = 250;
 
 /** The parts of the sentinel that failovers use. */
 export type FailoverContext = Pick<
@@ -49,6 +56,8 @@ export type FailoverContext = Pick<
   | 'downQueries'
   | 'events'
   | 'hellos'
+  | 'hasGuards'
+  | 'historyChecks'
   | 'isWatched'
   | 'ledger'
   | 'log'
@@ -68,9 +77,12 @@ export type FailoverContext = Pick<
   | 'tilt'
 >;
 
+/** Gets null when the group has its new master, and otherwise the reason why not. */
+export type Outcome = (problem: string | null) => void;
+
 export class Failovers {
-  /** The failovers that replace a master which has come back empty. */
-  readonly #replacingEmpty = new WeakSet<Leadership>();
+  /** The operators who wait for the outcome of their failover. */
+  readonly #waiting = new WeakMap<MonitoredMaster, Outcome>();
   /** The last epoch that this sentinel has opened. */
   #opened = { epoch: NO_EPOCH, atMs: -Infinity };
   readonly #reinstatement: Reinstatement;
@@ -93,8 +105,17 @@ export class Failovers {
     this.sentinel.rearm(master);
   }
 
-  order(master: MonitoredMaster, mode: OrderedMode): void {
+  order(master: MonitoredMaster, mode: OrderedMode, outcome: Outcome = () => undefined): void {
+    this.#waiting.set(master, outcome);
     this.step(master, { kind: 'order', mode });
+    if (!master.failoverInProgress) this.conclude(master, 'the failover could not begin');
+  }
+
+  /** Tells the outcome of an ordered failover, if an operator waits for it. */
+  conclude(master: MonitoredMaster, problem: string | null): void {
+    const outcome = this.#waiting.get(master);
+    this.#waiting.delete(master);
+    outcome?.(problem);
   }
 
   /** As `Election.isCommittedAgainst`, at this moment. */
@@ -117,7 +138,7 @@ export class Failovers {
     if (this.sentinel.tilt.isActive) return null;
     const { election, leadership } = master;
     // The election's wait matters only while there is something to vote about.
-    const isNeeded = master.agreement.holds || election.inProgress || master.successor !== null;
+    const isNeeded = master.hasFailed || election.inProgress || master.successor !== null;
     const electionDueMs = isNeeded ? election.wakeAtMs : null;
     if (leadership === null) return electionDueMs;
     const facts = this.#leadershipFacts(master);
@@ -128,6 +149,7 @@ export class Failovers {
   drop(master: MonitoredMaster): void {
     master.leadership = null;
     master.election.reset();
+    this.conclude(master, 'another configuration has replaced this failover');
   }
 
   #electionFacts(master: MonitoredMaster): ElectionFacts {
@@ -168,6 +190,7 @@ export class Failovers {
     const { events, ledger } = this.sentinel;
     if (report.kind !== 'epoch-advanced') {
       events.publishFailover({ ...report, master: master.reference });
+      if (report.kind === 'aborted') this.conclude(master, describeAbort(report.reason));
       return;
     }
     this.#opened = { epoch: ledger.currentEpoch, atMs: this.sentinel.nowMs() };
@@ -187,7 +210,6 @@ export class Failovers {
     // An automatic failover needs INFO from after the agreement, an ordered one from after the order.
     const freshSinceMs = mode === 'automatic' ? (master.agreement.sinceMs ?? nowMs) : nowMs;
     master.leadership = new Leadership(epoch, nowMs, freshSinceMs, successionOf(master, mode));
-    if (master.hasLostData) this.#replacingEmpty.add(master.leadership);
     this.#performAll(master, master.leadership.begin());
     this.#stepLeadership(master, { kind: 'look' });
   }
@@ -230,6 +252,24 @@ export class Failovers {
       case 'cancel-hand-over':
         master.send('FAILOVER', ['ABORT'], NOTHING, null);
         return;
+      case 'fence':
+        this.#fence(master, action.replica);
+        return;
+      case 'unfence':
+        master.send('SLAVEOF', ['NO', 'ONE'], NOTHING, null);
+        sentinel.reports.ask(master);
+        return;
+      case 'demote-master': {
+        // A partition would deliver the command when it heals, and the server may be needed by then.
+        const isAnswering = !master.link.suspicion.isOverdue(
+          sentinel.nowMs(),
+          Math.min(master.downAfterMs, ANSWERING_MS),
+        );
+        const isDue =
+          action.isFenced || (sentinel.hasGuards && isAnswering && master.reportedRole === 'master');
+        if (isDue) this.#point(master, master, action.to, action.isFenced);
+        return;
+      }
       case 'complete-hand-over':
         // The hello comes first, so that a former master that waits for it can answer its paused clients.
         sentinel.hellos.runDue(master, master, sentinel.nowMs());
@@ -244,11 +284,17 @@ export class Failovers {
         master.configEpoch = master.leadership?.epoch ?? master.configEpoch;
         this.#runReconfigurationScript(master, action.replica);
         sentinel.hellos.sendNow(master);
+        this.conclude(master, null);
         return;
       case 'gather':
         for (const name of action.replicas) {
           const [replica, leader] = [master.replicas.get(name), master.replicas.get(action.to)];
-          if (replica === undefined || leader === undefined) continue;
+          if (
+            replica === undefined ||
+            leader === undefined ||
+            !sentinel.historyChecks.mayReconfigure(replica)
+          )
+            continue;
           followLeader(replica, leader.address, sentinel.options.announceHostnames);
         }
         return;
@@ -258,9 +304,11 @@ export class Failovers {
         if (replica !== undefined) (action.do === 'save-role' ? saveRole : disconnectClients)(replica);
         return;
       }
-      case 'point':
-        this.#point(master, action.replica, action.to);
+      case 'point': {
+        const replica = master.replicas.get(action.replica);
+        if (replica !== undefined) this.#point(master, replica, action.to);
         return;
+      }
       case 'switch': {
         this.#switch(master, action.replica);
         return;
@@ -273,13 +321,8 @@ export class Failovers {
   }
 
   #switch(master: MonitoredMaster, name: string): void {
-    const { leadership } = master;
     const replica = master.replicas.get(name);
-    if (replica === undefined) return;
-    this.sentinel.masterSwitcher.switchTo(master, replica.address, (from) => {
-      const former = master.findReplica(from);
-      if (former !== null && leadership !== null) former.cameBackEmpty = this.#replacingEmpty.has(leadership);
-    });
+    if (replica !== undefined) this.sentinel.masterSwitcher.switchTo(master, replica.address);
   }
 
   #publishProgress(master: MonitoredMaster, report: LeadershipReport): void {
@@ -317,6 +360,7 @@ export class Failovers {
       case 'ended':
       case 'aborted':
         events.publishFailover({ ...report, master: group });
+        if (report.kind === 'aborted') this.conclude(master, describeAbort(report.reason));
         return;
     }
   }
@@ -345,6 +389,8 @@ export class Failovers {
       });
       return;
     }
+    // A replica that has never had the data takes only the bare command for an operator's consent.
+    if (acceptsLoss) replica.send('SLAVEOF', ['NO', 'ONE'], NOTHING, null);
     becomeMaster(replica, refused);
     // INFO follows the order on the same connection, so its reply already shows the new role.
     this.sentinel.reports.ask(replica);
@@ -358,15 +404,39 @@ export class Failovers {
     const to = ['TO', replica.host, String(replica.address.port), 'TIMEOUT', String(timeoutMs)];
     master.send('FAILOVER', to, NOTHING, (reply) => {
       if (!(reply instanceof ReplyError) || master.leadership !== leadership) return;
-      // The master remains, so there is no hurry to choose another replica.
-      this.#stepLeadership(master, { kind: 'promotion-refused', text: reply.message, isUnsafe: false });
+      this.#stepLeadership(master, refusalOfMaster(reply.message));
+    });
+    this.sentinel.reports.askSoon(replica);
+  }
+
+  #fence(master: MonitoredMaster, name: string): void {
+    const replica = master.replicas.get(name);
+    if (replica === undefined) return;
+    const { leadership } = master;
+    fence(master, replica, (error) => {
+      if (master.leadership !== leadership) return;
+      if (error !== null) return this.#stepLeadership(master, refusalOfMaster(error));
+      master.send('INFO', [], NOTHING, (reply) => {
+        if (master.leadership !== leadership || typeof reply !== 'string') return;
+        this.#stepLeadership(master, {
+          kind: 'master-fenced',
+          offset: BigInt(parseInfo(reply).dataset.offset),
+        });
+        this.sentinel.reports.ask(replica);
+      });
     });
   }
 
-  #point(master: MonitoredMaster, name: string, promotedName: string): void {
-    const replica = master.replicas.get(name);
+  /** @param isFenced this failover has made the server a replica, so it is known to be the former master */
+  #point(
+    master: MonitoredMaster,
+    replica: MonitoredMaster | Replica,
+    promotedName: string,
+    isFenced = false,
+  ): void {
     const promoted = master.replicas.get(promotedName);
-    if (replica === undefined || promoted === undefined) return;
+    if (promoted === undefined || !(isFenced || this.sentinel.historyChecks.mayReconfigure(replica))) return;
+    const name = joinHostPort(replica.address.host, replica.address.port);
     const configuration = { master: master.name, address: promoted.address, epoch: master.configEpoch };
     const refused = (text: string): void => {
       this.sentinel.log.warning(`${name} refuses to become a replica of ${promoted.name}: ${text}`);
@@ -393,4 +463,8 @@ export class Failovers {
     this.sentinel.platform.processes.exit(CRASH_EXIT_CODE);
     return true;
   }
+}
+
+function refusalOfMaster(text: string): LeadershipInput {
+  return { kind: 'master-refused', text, isUnavailable: /^(BUSY|LOADING|NOAUTH) /.test(text) };
 }

@@ -25,7 +25,7 @@ export class GroupFacts implements ElectionFacts {
     private readonly masters: ReadonlyMap<string, MonitoredMaster>,
     private readonly nowMs: number,
   ) {
-    this.confirmed = master.agreement.holds;
+    this.confirmed = master.hasFailed;
     this.quorum = master.settings.quorum;
     this.failoverTimeoutMs = master.settings.failoverTimeoutMs;
     this.isDurable = master.isDurable;
@@ -69,7 +69,10 @@ export function rankGroup(master: MonitoredMaster, nowMs: number, acceptsLoss = 
     replica.facts(nowMs, master.settings.failoverTimeoutMs, acceptsLoss),
   );
   const limits = master.eligibilityLimits(nowMs);
-  return rankReplicas(facts, acceptsLoss ? { ...limits, membersOnly: false } : limits);
+  return rankReplicas(
+    facts,
+    acceptsLoss ? { ...limits, membersOnly: false, maxMasterLinkDownMs: Infinity } : limits,
+  );
 }
 
 /** Whether a durable group can get a master only by the promotion of the monitored server itself. */
@@ -88,12 +91,14 @@ export function successionOf(master: MonitoredMaster, mode: ElectionMode): Succe
   switch (mode) {
     case 'coordinated':
       return 'hand-over';
+    case 'planned':
+      return 'planned-hand-over';
     case 'accepting-loss':
       return 'lossy-promotion';
     case 'forced':
       return 'promotion';
     case 'automatic':
-      return master.successor !== null && !master.agreement.holds ? 'adoption' : 'promotion';
+      return master.successor !== null && !master.hasFailed ? 'adoption' : 'promotion';
   }
 }
 
@@ -115,12 +120,15 @@ export function leadershipFacts(
     replicas: [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, failoverTimeoutMs, master.leadership?.acceptsLoss),
       ...(isMasterAlive ? { promotionRefused: 'the master is alive, only its name does not resolve' } : {}),
+      isAwaited: replica.isAwaited,
       reportNumber: replica.reportNumber,
       // A server of a durable group is of use only when it leads.
       reportsMaster:
         replica.reportedRole === 'master' && (replica.durable === null || replica.leadingTerm !== null),
       followsPromoted: promoted !== null && replica.follows(promoted.address),
       masterLinkUp: replica.masterLinkUp,
+      isLeftAlone:
+        replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.history.holders.has(replica)),
     })),
     limits: master.eligibilityLimits(nowMs),
     failoverTimeoutMs,
@@ -128,6 +136,8 @@ export function leadershipFacts(
     isMasterLost: master.isDurable && master.agreement.holds,
     isMasterClosed:
       master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
+    masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
+    downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,
     // The new master of a durable group acknowledges nothing before it has so many replicas.
     parallelSyncs: Math.max(parallelSyncs, promoted?.durable?.acknowledgements ?? 0),

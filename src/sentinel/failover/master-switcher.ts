@@ -17,6 +17,7 @@ export type SwitchContext = Pick<
   | 'failovers'
   | 'forget'
   | 'hellos'
+  | 'historyChecks'
   | 'ledger'
   | 'links'
   | 'lostInstances'
@@ -36,7 +37,7 @@ export class MasterSwitcher {
     then: (from: InstanceAddress) => void = () => undefined,
   ): void {
     const { sentinel } = this;
-    const from = master.address;
+    const { address: from, record, hasLostData } = master;
     const isOverdue = master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
     const wasUnreachable = master.suspected && isOverdue;
     if (master.isDownWhenRefused && master.link.refusals.hasBegun && !isOverdue)
@@ -53,9 +54,16 @@ export class MasterSwitcher {
     this.#moveMaster(master, address, promoted);
     this.#addReplicas(master, from);
     const former = master.findReplica(from);
-    if (former !== null) former.isFormerMaster = true;
+    if (former !== null) {
+      former.isFormerMaster = true;
+      former.cameBackEmpty = hasLostData;
+      // Its last report may be ten seconds old, and the promoted replica has about the keys that it had in the end.
+      former.record = record && { ...record, keys: promoted?.record?.keys ?? record.keys, past: 'replaced' };
+    }
+    master.history.restart = null;
+    sentinel.historyChecks.review(master);
     if (wasUnreachable) former?.link.expectFailure();
-    if (master.isDownWhenRefused) former?.link.expectReturn();
+    if (master.expectsReturns) former?.link.expectReturn();
     then(from);
     sentinel.store.save();
     sentinel.hellos.sendNow(master);
@@ -64,6 +72,7 @@ export class MasterSwitcher {
   /** Removes reports, questions and votes about the old master. */
   #restart(master: MonitoredMaster): void {
     const { sentinel } = this;
+    sentinel.failovers.conclude(master, null);
     sentinel.failovers.drop(master);
     sentinel.ledger.forgetCandidate(master.name);
     master.agreement.clear();
@@ -100,6 +109,10 @@ export class MasterSwitcher {
       master.offset = promoted.offset;
       master.durable = master.reportAsReplica = promoted.durable;
     }
+    master.dataset = promoted?.dataset ?? null;
+    master.record = promoted?.record ?? null;
+    master.identifiedSinceMs = promoted?.identifiedSinceMs ?? null;
+    master.claim = null;
     master.infoAsked = 0;
     master.suspectedSinceMs = null;
     master.lastSuspectedMs = null;

@@ -62,6 +62,18 @@ export function followLeader(
   server.send('SLAVEOF', [announcedHost(leader, announceHostnames), String(leader.port)], NOTHING, null);
 }
 
+/**
+ * Stops the writes at a master that may not run FAILOVER. Nothing listens on port 0, so the server keeps its data and sends the
+ * rest of its stream to its replicas. The role is not saved.
+ */
+export function fence(
+  master: MonitoredMaster,
+  replica: ServerInstance,
+  then: (error: string | null) => void,
+): void {
+  master.send('SLAVEOF', [replica.host, '0'], NOTHING, (reply) => then(errorIn(reply)));
+}
+
 /** Lets a server write its role into its configuration file. */
 export function saveRole(server: ServerInstance): void {
   server.send(...SAVING, NOTHING, null);

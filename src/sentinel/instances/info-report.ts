@@ -4,6 +4,7 @@
  * The text comes from a peer, so missing and malformed fields become null.
  */
 import { fieldsOfValue, infoFields } from '../../client/info.js';
+import { parseDatasetReport, type DatasetReport } from '../history/dataset-report.js';
 import { parsePort } from './address.js';
 import { parseDurableReport, type DurableReport } from './durable-report.js';
 
@@ -28,17 +29,11 @@ export interface InfoReport {
   /** The replication offset: of a replica, what it has processed; of a master, what it has produced. */
   readonly offset: bigint | null;
   readonly announced: boolean | null;
-  /**
-   * Whether this replica keeps its data because its master has come back without them (`refused`). Null if it would copy the
-   * empty dataset.
-   */
-  readonly emptyMaster: 'refused' | 'none' | null;
+  /** This replica keeps its data, because its master has come back without them. */
+  readonly refusesMaster: boolean;
   /** It has never had the dataset of its master, and must not be promoted. */
   readonly isUnsynchronised: boolean;
-  /** `master_replid`: the replication id of the dataset. */
-  readonly replicationId: string | null;
-  /** `master_replid2`: the replication id before the last promotion; zeros if there was none. */
-  readonly formerReplicationId: string | null;
+  readonly dataset: DatasetReport;
   /** `availability-zone`; empty if the server has none. */
   readonly zone: string;
   /** Null if the server is not in durable mode. */
@@ -63,10 +58,9 @@ export function parseInfo(text: string): InfoReport {
     priority: parseNumber(fields.get('slave_priority')),
     offset: parseOffset(fields.get(role === 'master' ? 'master_repl_offset' : 'slave_repl_offset')),
     announced: parseWord(fields.get('replica_announced'), '1'),
-    emptyMaster: parseEmptyMaster(fields.get('empty_master')),
+    refusesMaster: fields.get('empty_master') === 'refused',
     isUnsynchronised: fields.get('replica_dataset') === 'unsynchronised',
-    replicationId: fields.get('master_replid') ?? null,
-    formerReplicationId: fields.get('master_replid2') ?? null,
+    dataset: parseDatasetReport(fields),
     zone: fields.get('availability_zone') ?? '',
     durable: parseDurableReport(fields),
   };
@@ -84,10 +78,6 @@ function parseListedReplica(value: string): ListedReplica | null {
 function parseRole(value: string | undefined): InfoReport['role'] {
   if (value === 'master') return 'master';
   return value === 'slave' ? 'replica' : null;
-}
-
-function parseEmptyMaster(value: string | undefined): InfoReport['emptyMaster'] {
-  return value === 'refused' || value === 'none' ? value : null;
 }
 
 function parseWord(value: string | undefined, yes: string): boolean | null {

@@ -28,6 +28,8 @@ export interface InstanceLinkOwner {
   readonly downAfterMs: number;
   /** This owner wants to know soon whether the port refuses connections. */
   readonly isDownWhenRefused: boolean;
+  /** This owner wants to know soon when the instance has restarted. */
+  readonly isRestartUrgent: boolean;
   /** The host was resolved. The IP address may differ from the last one. */
   resolved(address: InstanceAddress): void;
   /** The command connection is established, and its first commands are sent. */
@@ -75,6 +77,8 @@ const FIRST_RETRY_MS = 50;
 /** What each monitored master adds to the wait between two attempts to reach a suspected server, and the limit of the sum. */
 const RETRY_GAP_PER_MASTER_MS = 10;
 const LONGEST_RETRY_MS = 5000;
+/** The wait between attempts while a restart is urgent, unless many masters are monitored. */
+const RESTART_RETRY_MS = 10;
 /** How long a replaced master is expected back, as after a restart by a service manager. */
 const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
@@ -527,10 +531,14 @@ export class InstanceLink {
     channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
   }
 
-  /** The wait before an attempt that `down-when-refused` needs soon; null if the usual wait applies. */
+  /** The wait before an attempt that a guard or `down-when-refused` needs soon; null if the usual wait applies. */
   #quickRetryMs(nowMs: number): number | null {
     if (nowMs < this.#expectedBackUntilMs) return Math.max(FIRST_RETRY_MS, this.#sparingRetryMs());
-    return this.owners.values().next().value?.isDownWhenRefused === true ? this.refusals.quickRetryMs : null;
+    const owner = this.owners.values().next().value;
+    const refusalMs = owner?.isDownWhenRefused === true ? this.refusals.quickRetryMs : null;
+    // An instance that accepts connections and drops them is not restarting.
+    const isRestarting = owner?.isRestartUrgent === true && this.refusals.hasBegun;
+    return refusalMs ?? (isRestarting ? Math.max(RESTART_RETRY_MS, this.#sparingRetryMs()) : null);
   }
 
   #sparingRetryMs(): number {

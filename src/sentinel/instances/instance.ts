@@ -19,6 +19,8 @@ export type WatchedInstance = MonitoredMaster | Replica | Peer;
 /** Receives the events of all instances. */
 export interface InstanceWatcher {
   readonly options: SentinelOptions;
+  /** `data-loss-guards` */
+  readonly hasGuards: boolean;
   resolved(instance: WatchedInstance): void;
   linkUp(instance: WatchedInstance): void;
   linkChanged(instance: WatchedInstance): void;
@@ -64,6 +66,10 @@ export abstract class Instance implements InstanceLinkOwner {
   }
 
   get isDownWhenRefused(): boolean {
+    return false;
+  }
+
+  get isRestartUrgent(): boolean {
     return false;
   }
 

@@ -12,7 +12,8 @@ import type { EligibilityLimits } from '../../failover/replica-ranking.js';
 import { isAddress, sameAddress, type InstanceAddress } from './address.js';
 import { earlier } from '../instance-scheduler.js';
 import { OutlookLog } from '../failover/durable-outlook.js';
-import { GroupLineage, replicationIdsOf } from './group-lineage.js';
+import { GroupHistory } from '../history/group-history.js';
+import { MAX_LAG_FACTOR } from '../history/verdict.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
@@ -30,8 +31,6 @@ const ANSWER_VALIDITY_PERIODS = 5;
 /** A replica that has not replied for this many ping periods is not promoted. */
 const MAX_SILENT_PING_PERIODS = 5;
 const MAX_INFO_AGE_PERIODS = 3;
-/** A replica whose link to the master was down for more than this many down-after periods is not promoted. */
-const MAX_LINK_DOWN_FACTOR = 10;
 /** A master that reports another role counts as down after down-after and this many INFO periods. */
 const WRONG_ROLE_INFO_PERIODS = 2;
 
@@ -47,7 +46,7 @@ export class MonitoredMaster extends ServerInstance {
   configEpoch: Epoch = NO_EPOCH;
   readonly replicas = new Map<string, Replica>();
   readonly peers = new Map<NodeId, Peer>();
-  readonly lineage = new GroupLineage();
+  history = new GroupHistory();
   /** The id of the durable group that this server was last seen to lead. */
   ledGroup: string | null = null;
   /** The report that this server had given when it became the monitored master. It may be from before its promotion. */
@@ -62,9 +61,6 @@ export class MonitoredMaster extends ServerInstance {
   /** The failover that this sentinel leads; null without one. */
   leadership: Leadership | null = null;
   stageSinceMs = 0;
-  private replicationIds: readonly string[] = [];
-  /** The replicas in its last INFO. */
-  private connected: InfoReport['replicas'] = [];
   /** Since when it has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
@@ -105,8 +101,18 @@ export class MonitoredMaster extends ServerInstance {
     return [this, ...this.replicas.values()];
   }
 
+  /** Its replicas resynchronize within a second of its restart, so the sentinel must be there first. */
+  override get isRestartUrgent(): boolean {
+    return this.watcher.hasGuards && !this.suspected && this.replicas.size > 0;
+  }
+
   override get isDownWhenRefused(): boolean {
     return this.settings.downWhenRefused;
+  }
+
+  /** A former master is demoted as soon as it is back and a majority confirms its successor. */
+  get expectsReturns(): boolean {
+    return this.watcher.hasGuards || this.isDownWhenRefused;
   }
 
   /** Since when its port has refused connections; null if it does not, and without `down-when-refused`. */
@@ -189,10 +195,12 @@ export class MonitoredMaster extends ServerInstance {
     if (this.isDurable || !this.mayBePromoted(nowMs)) return false;
     const replicas = [...this.replicas.values()];
     if (!replicas.some(({ suspected, address }) => suspected && this.follows(address))) return false;
-    const generation = this.lineage.generationOf(this.replicationIds, true);
+    const { lineage } = this.history;
+    const position = this.dataset === null ? null : lineage.positionOf(this.dataset);
+    const generation = position === null ? 0 : lineage.generationOf(position.id);
     return replicas.every((replica) => {
       const { suspected, dataGeneration, offset } = replica.facts(nowMs, 0);
-      return suspected || (dataGeneration <= generation && offset < this.offset);
+      return suspected || (dataGeneration <= Math.max(1, generation) && offset < this.offset);
     });
   }
 
@@ -262,32 +270,24 @@ export class MonitoredMaster extends ServerInstance {
       : term > durable.term;
   }
 
-  /** The master has come back empty, and replicas keep the data that it has lost. */
+  /** The master has restarted with less than another server of the group has. */
   get hasLostData(): boolean {
-    for (const replica of this.replicas.values()) if (replica.refusesMaster) return true;
-    return false;
+    return this.history.holders.size > 0;
   }
 
-  /** The master has come back empty, so its dataset is none of the group's. It must not be preferred as the latest one. */
-  disownData(): void {
-    if (!this.isKept(this.replicationIds)) this.lineage.remove(this.replicationIds);
-  }
-
-  /** Whether a dataset with these replication ids is what the master has lost. */
-  isKept(ids: readonly string[]): boolean {
-    for (const replica of this.replicas.values())
-      if (replica.refusesMaster && replica.hasHistory(ids)) return true;
-    return false;
+  /** A loss of data needs no agreement, because it is no matter of one sentinel's view, and stock sentinels do not see it. */
+  get hasFailed(): boolean {
+    return this.agreement.holds || (this.hasLostData && this.watcher.hasGuards);
   }
 
   /** Whether the master has a connection from the replica at an address. */
   lists(address: InstanceAddress): boolean {
-    return this.connected.some(({ host, port }) => isAddress(address, host, port));
+    return this.listedReplicas.some(({ host, port }) => isAddress(address, host, port));
   }
 
   /** As {@link lists}, but only if the master gives the same host, and not the IP address of a name. */
   listsByName(address: InstanceAddress): boolean {
-    return this.connected.some(({ host, port }) => host === address.host && port === address.port);
+    return this.listedReplicas.some(({ host, port }) => host === address.host && port === address.port);
   }
 
   /** The replica with this host comes first, because another one may only have a stale IP address. */
@@ -321,13 +321,9 @@ export class MonitoredMaster extends ServerInstance {
 
   take(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
     this.takeReport(report, text, askedMs, nowMs);
-    this.replicationIds = replicationIdsOf(report);
-    this.connected = report.replicas;
     this.priority = report.priority;
     const isUnformed = report.durable !== null && !isFormed(report.durable);
     this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;
-    if (this.hasLostData) this.disownData();
-    else if (report.role === 'master') this.lineage.add(this.replicationIds);
     const { masterHost: host, masterPort: port } = report;
     this.followed = host === null || port === null ? null : { host, port };
   }
@@ -389,8 +385,8 @@ export class MonitoredMaster extends ServerInstance {
     return {
       maxSilentMs: MAX_SILENT_PING_PERIODS * pingMs,
       maxInfoAgeMs: this.suspected ? MAX_SILENT_PING_PERIODS * pingMs : MAX_INFO_AGE_PERIODS * infoMs,
-      // Replicas that refuse an empty master keep their links down, and their data are all that is left.
-      maxMasterLinkDownMs: this.hasLostData ? Infinity : MAX_LINK_DOWN_FACTOR * this.downAfterMs + downForMs,
+      // The data of these replicas are all that is left, however long their links have been down.
+      maxMasterLinkDownMs: this.hasLostData ? Infinity : MAX_LAG_FACTOR * this.downAfterMs + downForMs,
       membersOnly: this.isDurable,
     };
   }

@@ -3,7 +3,8 @@ import type { Testimony } from '../../failover/early-suspicion.js';
 import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
 import { leadsToOwnMachine } from '../../base/platform/numeric-address.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { replicationIdsOf } from './group-lineage.js';
+import { promotionOverride } from '../history/overrides.js';
+import { CURRENT, mayPromote, type Verdict } from '../history/verdict.js';
 import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';
@@ -33,12 +34,15 @@ export class Replica extends ServerInstance {
   private isUnsynchronised = false;
   /** It was the master until a failover, and has not reported the role replica since. */
   isFormerMaster = false;
-  private emptyMaster: InfoReport['emptyMaster'] = null;
+  private reportsRefusal = false;
   /** It was replaced as master because it had come back empty, and has not followed the new one yet. */
   cameBackEmpty = false;
-  /** It has been synchronised with the group's master since its last start and its last change of master. */
-  private wasSynchronised = false;
-  private replicationIds: readonly string[] = [];
+  /** Whose data it has, by its last INFO. */
+  verdict: Verdict = CURRENT;
+  /** Its ids or its master show that it is the group's. */
+  isProven = false;
+  /** As in {@link ReplicaFacts}. */
+  dataGeneration = 1;
   /** The replication id that it has last reported as a master. */
   private idAsMaster: string | null = null;
   /** Its last refusal to be promoted. */
@@ -71,7 +75,7 @@ export class Replica extends ServerInstance {
     const { master, masterHost, masterPort } = this;
     const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronising);
     if (!isLinked || masterPort !== master.address.port || !master.lists(this.address)) return false;
-    const hasMastersData = this.isSynchronising || master.lineage.has(this.replicationIds[0]);
+    const hasMastersData = this.isSynchronising || master.history.lineage.has(this.replicationIds[0]);
     return hasMastersData && master.findServer(addressOf(masterHost, masterPort)) === null;
   }
 
@@ -98,18 +102,22 @@ export class Replica extends ServerInstance {
     const { master } = this;
     const [id, formerId] = this.replicationIds;
     const isContinued = this.reportedRole === 'replica' && this.masterLinkUp && formerId === this.idAsMaster;
-    return isContinued && !master.lineage.has(id) && !this.follows(master.currentAddress);
+    return isContinued && !master.history.lineage.has(id) && !this.follows(master.currentAddress);
   }
 
   /** The monitored master has lost the data that this replica holds. */
   get refusesMaster(): boolean {
-    return this.emptyMaster === 'refused' && !this.suspected && this.follows(this.master.address);
+    return this.reportsRefusal && !this.suspected && this.follows(this.master.address);
   }
 
-  /** It has copied the dataset of a master that has come back empty, or may do so at any moment. */
-  private get isEmptied(): boolean {
-    const { master, replicationIds, emptyMaster } = this;
-    return master.hasLostData && (emptyMaster === null || !master.isKept(replicationIds));
+  /** Its next INFO will show whose data it has. */
+  get isAwaited(): boolean {
+    return this.watcher.hasGuards && (this.identifiedSinceMs === null || this.verdict.kind === 'pending');
+  }
+
+  /** The server at this address is not known to be the group's. */
+  get isOutsider(): boolean {
+    return this.verdict.kind === 'foreign' || this.verdict.kind === 'unknown';
   }
 
   /** What it has said about its link to the master, in INFO that was asked for at `sinceMs` or later. */
@@ -128,13 +136,12 @@ export class Replica extends ServerInstance {
   take(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
     this.takeReport(report, text, askedMs, nowMs);
     this.masterLinkDownMs = report.masterLinkDownMs;
-    this.replicationIds = replicationIdsOf(report);
-    this.emptyMaster = report.emptyMaster;
+    this.reportsRefusal = report.refusesMaster;
     this.isUnsynchronised = report.isUnsynchronised;
     this.zone = report.zone;
     if (report.priority !== null) this.priority = report.priority;
     if (report.announced !== null) this.announced = report.announced;
-    if (report.role === 'master') this.idAsMaster = report.replicationId;
+    if (report.role === 'master') this.idAsMaster = report.dataset.ids.at(0) ?? null;
     if (report.role !== 'replica') return;
     this.cameBackEmpty = false;
     this.isFormerMaster = false;
@@ -146,16 +153,12 @@ export class Replica extends ServerInstance {
       this.masterHost = masterHost;
       this.masterPort = masterPort;
       this.masterSinceMs = nowMs;
-      this.wasSynchronised = false;
     }
-    if (!this.masterLinkUp || !this.follows(this.master.currentAddress)) return;
-    this.wasSynchronised = true;
-    this.master.lineage.add(this.replicationIds);
   }
 
-  /** The replica was restarted and may have lost its data. */
-  noteReboot(): void {
-    this.wasSynchronised = false;
+  /** Clients must not read from another group's server, so the replica that had this address counts as down. */
+  override suspicionDueMs(): number | null {
+    return this.isOutsider ? 0 : super.suspicionDueMs();
   }
 
   /** A busy sentinel may be late with its PING. Unless the replica refuses PING, a reply to INFO is a sign of life too. */
@@ -177,7 +180,8 @@ export class Replica extends ServerInstance {
     const isAskedAgain =
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isAskedAgain ? null : this.promotionRefused;
-    const { lineage, settings } = this.master;
+    const { settings, hasLostData, history } = this.master;
+    const isOverridden = acceptsLoss && this.isUnsynchronised && this.durable === null;
     // The members of a durable group know each other's addresses themselves.
     const addressProblem =
       this.durable === null && this.isUnreachableForOthers
@@ -186,21 +190,31 @@ export class Replica extends ServerInstance {
     return {
       name: this.name,
       runId: toLowerAscii(this.runId),
-      priority: this.priority,
-      isUnsynchronised: this.isUnsynchronised,
+      priority: isOverridden ? DEFAULT_PRIORITY : this.priority,
+      isUnsynchronised: this.isUnsynchronised && !isOverridden,
+      historyProblem: this.historyProblem(acceptsLoss),
       isInPreferredZone: this.zone !== '' && this.zone === settings.preferredZone,
       offset: this.offset,
       suspected: this.suspected && !awaitsOrder,
       connected: this.link.isUp,
       silentMs: nowMs - this.lastSignMs(awaitsOrder),
-      infoAgeMs: this.infoAsOfMs === null ? null : nowMs - this.infoAsOfMs,
+      infoAgeMs: this.infoAsOfMs === null || this.isAwaited ? null : nowMs - this.infoAsOfMs,
       masterLinkDownMs: this.masterLinkDownMs,
-      dataGeneration: this.isEmptied
-        ? 0
-        : lineage.generationOf(this.replicationIds, this.wasSynchronised || this.refusesMaster),
+      dataGeneration: hasLostData && !history.holders.has(this) ? 0 : this.dataGeneration,
       promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : addressProblem,
       durable: this.durableData,
     };
+  }
+
+  private historyProblem(acceptsLoss: boolean): string | null {
+    const { verdict, master } = this;
+    const { holders } = master.history;
+    // When the master has lost the data, a stale copy is better than none.
+    const isLastCopy =
+      holders.has(this) &&
+      ![...holders].some((other) => other.verdict.kind === 'current' && other.priority !== 0);
+    if (!('reason' in verdict) || mayPromote(verdict, acceptsLoss || isLastCopy)) return null;
+    return this.isOutsider ? verdict.reason : `${verdict.reason} (${promotionOverride(master.name)})`;
   }
 
   private get durableData(): DurableData | null {

@@ -15,7 +15,6 @@ import {
 import { describeOutlook } from '../failover/durable-outlook.js';
 import { NOTHING } from '../configuration/persistent-state.js';
 import { isFormed } from './durable-report.js';
-import { replicationIdsOf } from './group-lineage.js';
 import { parseInfo, type InfoReport } from './info-report.js';
 import type { MonitoredMaster } from './master.js';
 import { followMaster } from '../failover/orders.js';
@@ -37,6 +36,7 @@ export type ReportContext = Pick<
   | 'checkNow'
   | 'events'
   | 'failovers'
+  | 'historyChecks'
   | 'isWatched'
   | 'log'
   | 'lostInstances'
@@ -121,11 +121,14 @@ export class ReportHandler {
 
   #periodMs(server: Server): number {
     const { infoMs } = this.sentinel.periods;
-    if (!(server instanceof Replica)) return infoMs;
+    if (!(server instanceof Replica))
+      return server.isRestartUrgent && server.dataset?.isLoading === true ? SOON_MS : infoMs;
     const { master } = server;
     if (master.leadership?.watches(server.name) === true) return WATCHED_INFO_MS;
     const urgent =
       master.agreement.holds ||
+      master.hasLostData ||
+      server.isOutsider ||
       master.failoverInProgress ||
       master.address.ip === '' ||
       server.masterLinkDownMs !== 0 ||
@@ -145,10 +148,9 @@ export class ReportHandler {
     const report = parseInfo(reply);
     this.#noteRunId(server, report, nowMs);
     const roleBefore = server.reportedRole;
-    const hadRefused = server instanceof Replica && server.refusesMaster;
     server.take(report, reply, askedMs, nowMs);
+    this.sentinel.historyChecks.noteReport(server);
     if (server instanceof Replica) {
-      if (server.refusesMaster !== hadRefused) this.#noteRefusal(server);
       // Without a connection of its own, the sentinel judges the master by its replicas.
       if (server.master.address.ip === '' || server.master.refusedSinceMs !== null)
         this.sentinel.checkNow(server.master);
@@ -168,8 +170,8 @@ export class ReportHandler {
       peer: server.reference,
     });
     server.link.noteReboot();
-    if (server instanceof Replica) server.noteReboot();
-    else if (server.settings.rebootDownAfterMs !== 0) server.rebootedSinceMs = nowMs;
+    if (!(server instanceof Replica) && server.settings.rebootDownAfterMs !== 0)
+      server.rebootedSinceMs = nowMs;
   }
 
   #takeFromMaster(
@@ -177,7 +179,11 @@ export class ReportHandler {
     report: InfoReport,
     roleBefore: ServerInstance['reportedRole'],
   ): void {
-    if (report.role === 'master') {
+    // The replicas of another server at the master's address are not the group's.
+    if (
+      report.role === 'master' &&
+      !(master.history.isMasterInDoubt && master.history.restart?.isOtherServer === true)
+    ) {
       for (const { host, port } of report.replicas)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
@@ -204,7 +210,7 @@ export class ReportHandler {
       (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
     if (master.suspected && isOfGroup) this.#findMembers(master, replica);
     // A replaced master may have got a replica of which it could tell no sentinel.
-    if (replica.hasHandedOver && !master.isDurable)
+    if (replica.hasHandedOver && !master.isDurable && !replica.isOutsider)
       this.sentinel.addReplica(
         master,
         this.sentinel.resolver.known(replica.masterHost, replica.masterPort),
@@ -213,20 +219,6 @@ export class ReportHandler {
     this.sentinel.failovers.look(master);
     if (this.sentinel.isWatched(replica)) this.#correct(replica, nowMs);
     this.#logOutlook(master);
-  }
-
-  /** The replica begins or ends to keep the data that its master has lost. The master counts as failed meanwhile. */
-  #noteRefusal(replica: Replica): void {
-    const { master, refusesMaster } = replica;
-    if (refusesMaster) {
-      master.disownData();
-      this.sentinel.events.publishFailover({
-        kind: 'master-refused',
-        master: master.reference,
-        peer: replica.reference,
-      });
-    }
-    this.sentinel.checkNow(master);
   }
 
   /** Finds the server to which the master has handed over, if that replica had joined after the master's last INFO. */
@@ -275,11 +267,12 @@ export class ReportHandler {
   }
 
   #correct(replica: Replica, nowMs: number): void {
-    this.#confirmations.request(replica, nowMs);
+    if (!replica.isOutsider) this.#confirmations.request(replica, nowMs);
     const facts = this.#correctionFacts(replica, nowMs);
     const correction = correctionFor(facts);
     if (correction === null || !mayCorrectNow(facts, correction.fromMs)) return;
-    if (!this.sentinel.mistakes.mayCorrect(replica)) return;
+    if (!this.sentinel.mistakes.mayCorrect(replica) || !this.sentinel.historyChecks.mayReconfigure(replica))
+      return;
     const { master } = replica;
     const { announceHostnames } = this.sentinel.options;
     const ordered = followMaster(replica, master.disclosedConfiguration, announceHostnames, (text) => {
@@ -364,6 +357,6 @@ function isStillInGroup(
       [...master.replicas.values()].every(({ durable }) => !isFormed(durable) || durable?.group === group)
     );
   // A full synchronisation leaves no former id. A master takes a new id when its first replica comes, so that id may be unknown.
-  const formerId = replicationIdsOf(report).at(1);
-  return formerId !== undefined && (roleBefore === 'master' || master.lineage.has(formerId));
+  const formerId = report.dataset.ids.at(1);
+  return formerId !== undefined && (roleBefore === 'master' || master.history.lineage.has(formerId));
 }

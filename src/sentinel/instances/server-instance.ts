@@ -1,4 +1,6 @@
 /** A master or a replica: an instance with INFO. */
+import type { DatasetReport } from '../history/dataset-report.js';
+import type { ServerRecord } from '../history/verdict.js';
 import { Instance, type InstanceWatcher } from './instance.js';
 import type { DurableReport } from './durable-report.js';
 import type { InfoReport } from './info-report.js';
@@ -33,11 +35,23 @@ export abstract class ServerInstance extends Instance {
   offset = 0n;
   /** Its part in a durable group; null if it is not in durable mode. */
   durable: DurableReport | null = null;
+  dataset: DatasetReport | null = null;
+  /** The replicas in its last INFO. */
+  listedReplicas: InfoReport['replicas'] = [];
+  /** When the first INFO on the present connection came; null before that, when another process may have the address. */
+  identifiedSinceMs: number | null = null;
+  record: ServerRecord | null = null;
+  /** The last hello in which a sentinel outside the group named this server, or the one that it follows, as its master. */
+  claim: { readonly name: string; readonly atMs: number } | null = null;
 
   protected constructor(watcher: InstanceWatcher, link: InstanceLink, role: ReportedRole, nowMs: number) {
     super(watcher, link);
     this.reportedRole = role;
     this.reportedRoleSinceMs = nowMs;
+  }
+
+  get replicationIds(): readonly string[] {
+    return this.dataset?.ids ?? [];
   }
 
   /** The term in which it leads a durable group; null if it leads none. */
@@ -53,6 +67,9 @@ export abstract class ServerInstance extends Instance {
     this.infoAsOfMs = askedMs;
     this.reportNumber++;
     this.durable = report.durable;
+    this.dataset = report.dataset;
+    this.listedReplicas = report.replicas;
+    this.identifiedSinceMs ??= nowMs;
     if (report.offset !== null) this.offset = report.offset;
     if (report.role !== null && report.role !== this.reportedRole) {
       this.reportedRole = report.role;

@@ -7,7 +7,7 @@ import { Election } from '../../../src/failover/election.js';
 import { Leadership } from '../../../src/failover/leadership.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
-import { GroupLineage } from '../../../src/sentinel/instances/group-lineage.js';
+import { GroupLineage } from '../../../src/sentinel/history/group-lineage.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';
 import {
   at,

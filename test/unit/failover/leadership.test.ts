@@ -71,7 +71,7 @@ function brief(actions: readonly LeadershipAction[]): string[] {
 }
 
 const CHOSEN_X = ['replica-chosen x', 'sending-promotion', 'promote! x', 'awaiting-promotion'];
-const PROMOTED_X = ['promoted x', 'reconfiguring', 'advertise! x'];
+const PROMOTED_X = ['promoted x', 'reconfiguring', 'advertise! x', 'demote-master'];
 
 let members: Member[];
 let options: {
@@ -114,12 +114,17 @@ function around(nowMs: number): LeadershipFacts {
     reconfigurationTimeoutMs: 3000,
     isMasterLost: options.isMasterLost,
     isMasterClosed: false,
+    masterSilentMs: 0,
+    downAfterMs: 1000,
     successor: options.successor,
     parallelSyncs: options.parallelSyncs,
   };
 }
 
-function step(nowMs: number, input: LeadershipInput['kind'] | { refused: string } = 'look'): string[] {
+function step(
+  nowMs: number,
+  input: Exclude<LeadershipInput['kind'], `master-${string}`> | { refused: string } = 'look',
+): string[] {
   const given: LeadershipInput =
     typeof input === 'object'
       ? { kind: 'promotion-refused', text: input.refused, isUnsafe: input.refused.startsWith('NOTSAFE') }
@@ -244,7 +249,7 @@ describe('the promotion', () => {
     expect(step(1003, 'configuration-not-recorded')).toEqual([]);
     expect(leadership.wakeAtMs(1003, around(1003))).toBe(1103);
     expect(step(1103)).toEqual(['persist 7']);
-    expect(step(1104, 'configuration-recorded').slice(0, 3)).toEqual(PROMOTED_X);
+    expect(step(1104, 'configuration-recorded').slice(0, 4)).toEqual(PROMOTED_X);
   });
 
   it('the leader gives up when the replica refuses, dies or exceeds the timeout', () => {
@@ -264,6 +269,7 @@ describe('the promotion', () => {
 
   it('a coordinated failover orders the live master to hand over, and cancels that after the timeout', () => {
     leadership = new Leadership(toEpoch(7), 1000, 1000, 'hand-over');
+    change('x', { masterLinkUp: true });
     reportAll(1001);
     expect(step(1001)).toEqual([
       'replica-chosen x',
@@ -420,7 +426,7 @@ describe('in a durable group', () => {
     const accepted = leadership.step({ kind: 'promotion-accepted' }, 1010, around(1010));
     expect(accepted.slice(1)).toEqual([{ do: 'gather', replicas: ['y'], to: 'x' }]);
     expect(brief(accepted)[0]).toBe('persist 7');
-    expect(step(1020, 'configuration-recorded')).toEqual([...PROMOTED_X, 'point! y', 'y sent']);
+    expect(step(1020, 'configuration-recorded')).toEqual([...PROMOTED_X.slice(0, -1), 'point! y', 'y sent']);
     report('y', 1030, { followsPromoted: true, masterLinkUp: true });
     expect(step(1030)).toEqual([
       'y in-progress',

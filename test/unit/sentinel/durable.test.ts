@@ -219,10 +219,26 @@ describe('a hand-over in a durable group', () => {
     const group = durableGroup({ downAfterMs: 120_000 });
     const fromMs = group.nowMs;
     group.pause('server-1');
-    expect(group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+    const replies: unknown[] = [];
+    group.send('sentinel-2', ['SENTINEL', 'FAILOVER', MASTER_NAME], (reply) => replies.push(reply));
+    group.untilPublished('+try-failover', fromMs);
     group.kill('server-1');
     expect(isLeading(group, untilReplaced(group, 'server-1'))).toBe(true);
     expect(group.nowMs - fromMs).toBeLessThan(2000);
+    expect(replies).toEqual(['OK']);
+  });
+
+  it.each([
+    ['is frozen', (group: SentinelWorld) => group.pause('server-1')],
+    [
+      'denies FAILOVER',
+      (group: SentinelWorld) => group.call('server-1', 'ACL', 'SETUSER', 'default', '-failover'),
+    ],
+  ])('becomes a promotion if the master %s', (_, prepare) => {
+    const group = durableGroup({ downAfterMs: 120_000 });
+    prepare(group);
+    expect(group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+    expect(isLeading(group, untilReplaced(group, 'server-1'))).toBe(true);
   });
 });
 
@@ -254,8 +270,8 @@ describe('SENTINEL FAILOVER with ACCEPT-LOSS', () => {
     expect(isLeading(group, 'server-1')).toBe(true);
   });
 
-  it('it is refused for a plain group', () => {
-    const group = SentinelWorld.of(2, 1, { quorum: 1 });
+  it('it is refused for a plain group without guards', () => {
+    const group = SentinelWorld.of(2, 1, { quorum: 1, lines: ['data-loss-guards no'] });
     expect(text(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'))).toBe(
       'ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0',
     );

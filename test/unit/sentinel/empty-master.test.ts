@@ -214,9 +214,7 @@ describe('a replica that has never synchronised', () => {
     expect(group.call('server-2', 'INFO', 'replication')).toMatch(
       /replica_dataset:unsynchronised\s+slave_priority:0/,
     );
-    expect(String(group.call('sentinel-1', 'SENTINEL', 'RANKING', 'mymaster'))).toContain(
-      'never synchronised',
-    );
+    expect(String(group.call('sentinel-1', 'SENTINEL', 'RANKING', 'mymaster'))).toContain('ACCEPT-LOSS');
     group.restart('server-1');
     group.advance(20_000);
     expect([group.masterAt('sentinel-1'), group.call('server-1', 'GET', 'key')]).toEqual([
@@ -227,7 +225,9 @@ describe('a replica that has never synchronised', () => {
 
   it('is promoted when the operator gives up the data', () => {
     const group = withNewReplica(() => undefined);
-    group.call('server-2', 'CONFIG', 'SET', 'replica-refuse-empty-master', 'no');
+    expect(String(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', 'mymaster', 'ACCEPT-LOSS'))).toMatch(
+      /^OK/,
+    );
     expect(untilReplaced(group)).toBe('server-2');
   });
 });

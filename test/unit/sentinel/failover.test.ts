@@ -70,8 +70,8 @@ describe('a killed master', () => {
     ]);
   });
 
-  it('the old master returns as a replica, after the time that a newer configuration may need to arrive', () => {
-    const group = SentinelWorld.of(3, 3);
+  it('without guards the old master is demoted after the time that a newer configuration may need to arrive', () => {
+    const group = SentinelWorld.of(3, 3, { lines: ['data-loss-guards no'] });
     group.kill('server-1');
     group.untilPublished('+failover-end');
     const returnMs = group.nowMs;
@@ -302,7 +302,7 @@ describe('an ordered failover', () => {
   });
 
   it('an ordered failover back to the old master ends the earlier failover that is still under way', () => {
-    const group = SentinelWorld.of(3, 3);
+    const group = SentinelWorld.of(3, 3, { lines: ['data-loss-guards no'] });
     // The first failover waits for this replica while it may still reply.
     group.virtualWorld.network.partition('server-3');
     const orderMs = group.nowMs;
@@ -322,8 +322,10 @@ describe('an ordered failover', () => {
 
   it('a coordinated failover ends with the error of a master that refuses it', () => {
     const group = SentinelWorld.of(3, 3);
-    group.call('server-1', 'ACL', 'SETUSER', 'default', '-failover');
-    group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'COORDINATED');
+    group.call('server-1', 'ACL', 'SETUSER', 'default', '-failover', '-slaveof');
+    expect(String(group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'COORDINATED'))).toMatch(
+      /has not changed: NOPERM/,
+    );
     group.untilPublished('-failover-abort-slave-timeout', 0);
     const abort = group.published.find(({ channel }) => channel === '-failover-abort-slave-timeout');
     expect(abort?.payload).toContain('NOPERM');

@@ -183,7 +183,7 @@ test('a verified sentinel confirms a master of which the known, running server h
   const host = group.address('server-3');
   master.configEpoch = toEpoch(3);
   peer.masterSwitcher.switchTo(master, { host, ip: host, port: SERVER_PORT });
-  group.advance(500);
+  group.until(() => group.has('+config-update-from'), 500);
   expect([group.masterAt('sentinel-1'), group.role('server-1')]).toEqual(['server-3', 'master']);
 });
 

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { MASTER_NAME, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
 
 /** A group of a master and a replica, and another master with much more data, whose replica is `stranger`. */
-function twoGroups(): SentinelWorld {
-  const group = SentinelWorld.of(2, 3);
+function twoGroups(guards = 'yes'): SentinelWorld {
+  const group = SentinelWorld.of(2, 3, { lines: [`data-loss-guards ${guards}`] });
   group.startServer('other-master', null);
   group.startServer('stranger', 'other-master');
   group.until(() => group.service('stranger').replication.role?.link.isUp === true);
@@ -29,8 +29,8 @@ function give(group: SentinelWorld): void {
 }
 
 describe('a replica from another group that has not synchronised', () => {
-  it('it is not preferred to the replica that has the data', () => {
-    const group = twoGroups();
+  it.each(['yes', 'no'])('it is not preferred to the replica that has the data (guards: %s)', (guards) => {
+    const group = twoGroups(guards);
     give(group);
     const { offsets } = group.service('stranger').replication.role!;
     expect(offsets.applied).toBeGreaterThan(group.service('server-2').replication.history.offset);
@@ -41,7 +41,7 @@ describe('a replica from another group that has not synchronised', () => {
   });
 
   it('it is not promoted while a refused replica has the data, and RANKING shows the reason', () => {
-    const group = twoGroups();
+    const group = twoGroups('no');
     group.call('server-2', 'CONFIG', 'SET', 'replica-priority', 0);
     give(group);
     group.kill('server-1');
@@ -51,12 +51,16 @@ describe('a replica from another group that has not synchronised', () => {
     expect(reasons.sort()).toEqual(['has none of the data, and another replica has', 'priority 0']);
   });
 
-  it('it is promoted if no replica has the data', () => {
-    const group = twoGroups();
+  it.each([
+    ['yes', 'slave'],
+    ['no', 'master'],
+  ])('if no replica has the data, with guards %s it ends as %s', (guards, role) => {
+    const group = twoGroups(guards);
     give(group);
     group.kill('server-2');
     group.kill('server-1');
-    group.until(() => group.role('stranger') === 'master', 30_000);
+    group.advance(30_000);
+    expect(group.role('stranger')).toBe(role);
   });
 });
 

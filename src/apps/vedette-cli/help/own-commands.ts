@@ -17,7 +17,7 @@ export function ownCommands(): CommandDocs[] {
     platform,
     config: new ServerConfig(platform.processes),
     log: createLogger({ platform, level: 'warning', file: '', role: 'M', format: 'redis' }),
-    lines: { users: [], renamedCommands: [], sentinel: [], warnings: [] },
+    lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
     onRoleChange: () => undefined,
   });
   return [...server.commands.all()].flatMap((command) => [

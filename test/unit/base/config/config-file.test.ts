@@ -21,8 +21,8 @@ function load(
   const disk = new MemoryDisk({ [MAIN]: text, ...files });
   const config = new ServerConfig(new FakeProcess(), mode);
   const others = loadConfig(config, disk, { path: MAIN, standardInput: null, options: '', ...sources });
-  const { renamedCommands, users, sentinel, warnings } = others;
-  return { config, disk, renamedCommands, users, sentinel, warnings };
+  const { renamedCommands, users, sentinel, annotations, warnings } = others;
+  return { config, disk, renamedCommands, users, sentinel, annotations, warnings };
 }
 
 function errorOf(text: string, rest: Parameters<typeof load>[1] = {}): ConfigFileError {

@@ -89,7 +89,7 @@ function declaredCommands(): Command[] {
     platform,
     config: new ServerConfig(platform.processes),
     log: createLogger({ platform, level: 'warning', file: '', role: 'M', format: 'redis' }),
-    lines: { users: [], renamedCommands: [], sentinel: [], warnings: [] },
+    lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
     onRoleChange: () => undefined,
   };
   return [composeDataServer(parts), composeSentinelServer(parts)].flatMap(({ server }) =>

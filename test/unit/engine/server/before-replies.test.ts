@@ -46,7 +46,7 @@ class ComposedServer implements ServerUnderTest {
       platform,
       config,
       log,
-      lines: { users: [], renamedCommands: [], sentinel: [], warnings: [] },
+      lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
       onRoleChange: () => undefined,
     });
     this.server = service.server;

@@ -62,7 +62,8 @@ it.each([
   ['corrects the replica to which a replaced master hands over', 'server-1', 'slave'],
   ['leaves the stranger alone that a replaced master is told to follow', null, 'master'],
 ])('a sentinel %s', (_, upstream, role) => {
-  const group = SentinelWorld.of(2, 1, { quorum: 1 });
+  // With guards the replaced master is demoted before it can do that.
+  const group = SentinelWorld.of(2, 1, { quorum: 1, lines: ['data-loss-guards no'] });
   const heal = group.virtualWorld.network.partition(['server-1'], ['server-2', 'sentinel-1']);
   group.startServer('server-3', upstream);
   group.untilPublished('+switch-master');

@@ -20,6 +20,7 @@ const ownerWith = (downAfterMs: number) => ({
   downAfterMs,
   resolved: ignore,
   isDownWhenRefused: false,
+  isRestartUrgent: false,
   linkUp: ignore,
   linkChanged: ignore,
   pinged: ignore,

@@ -45,7 +45,7 @@ class Member implements ServerUnderTest {
       role: 'M',
       format: 'redis',
     });
-    const lines = { renamedCommands: [], users: [], sentinel: [], warnings: [] };
+    const lines = { renamedCommands: [], users: [], sentinel: [], annotations: [], warnings: [] };
     let isReady = false;
     build.startService(
       build.composeDataServer,

@@ -1,0 +1,68 @@
+/** What INFO says about a server's process and dataset. Stock servers report all of this, except `isGuarded`. */
+import { fieldsOfValue } from '../../client/info.js';
+import { NO_REPLICATION_ID } from '../../replication/identity.js';
+
+export interface KeyCount {
+  readonly all: number;
+  /** The keys without an expiry. Only their number stays the same while a server is down. */
+  readonly permanent: number;
+}
+
+export interface DatasetReport {
+  readonly runId: string;
+  readonly isMaster: boolean;
+  readonly uptimeMs: number;
+  /** The same server has the same path after a restart. */
+  readonly configFile: string;
+  /** The replication ids of the dataset: the current one, then the one that it continues. Empty before Redis 4. */
+  readonly ids: readonly string[];
+  readonly offset: number;
+  /** The last offset that it shares with the history of its second id. */
+  readonly forkOffset: number;
+  readonly keys: KeyCount;
+  readonly hasAof: boolean;
+  /** The process has loaded no key at its start. False if it does not say so. */
+  readonly hasStartedEmpty: boolean;
+  readonly commandCount: number;
+  readonly isLoading: boolean;
+  /** It runs Vedette with its guards on, so it does not discard the only copy of data by itself. */
+  readonly isGuarded: boolean;
+}
+
+export function parseDatasetReport(fields: ReadonlyMap<string, string>): DatasetReport {
+  const number = (name: string): number => countIn(fields.get(name));
+  const hasAof = fields.get('aof_enabled') === '1';
+  return {
+    runId: fields.get('run_id') ?? '',
+    isMaster: fields.get('role') === 'master',
+    uptimeMs: 1000 * number('uptime_in_seconds'),
+    configFile: fields.get('config_file') ?? '',
+    ids: [fields.get('master_replid'), fields.get('master_replid2')].filter(
+      (id): id is string => id !== undefined && id !== NO_REPLICATION_ID,
+    ),
+    offset: Math.max(number('master_repl_offset'), number('slave_repl_offset')),
+    forkOffset: number('second_repl_offset') - 1,
+    keys: countKeys(fields),
+    hasAof,
+    hasStartedEmpty: !hasAof && fields.get('rdb_last_load_keys_loaded') === '0',
+    commandCount: number('total_commands_processed'),
+    isLoading: fields.get('loading') === '1',
+    isGuarded: fields.get('data_loss_guards') === 'yes',
+  };
+}
+
+function countKeys(fields: ReadonlyMap<string, string>): KeyCount {
+  let [all, expiring] = [0, 0];
+  for (const [name, value] of fields) {
+    if (!/^db[0-9]+$/.test(name)) continue;
+    const parts = fieldsOfValue(value);
+    all += countIn(parts.get('keys'));
+    expiring += countIn(parts.get('expires'));
+  }
+  return { all, permanent: Math.max(0, all - expiring) };
+}
+
+/** 0 for a missing, negative or malformed number. */
+function countIn(text: string | undefined): number {
+  return text !== undefined && /^[0-9]{1,16}$/.test(text) ? Number(text) : 0;
+}

@@ -1,0 +1,27 @@
+/** What a sentinel knows about the data of one group. history-checks.ts keeps it up to date. */
+import type { Replica } from '../instances/replica.js';
+import { GroupLineage } from './group-lineage.js';
+import { Progress } from './progress.js';
+import type { Restart } from './restart.js';
+import type { SavedHistory } from './saved-history.js';
+
+export class GroupHistory {
+  readonly lineage: GroupLineage;
+  readonly progress: Progress;
+  /** The master's last restart, while it can still turn out to have lost data. */
+  restart: (Restart & { readonly seenMs: number }) | null = null;
+  /** The servers that have data which the master has lost. Only these may be promoted. */
+  holders: ReadonlySet<Replica> = new Set();
+  /** The master has lost data, or has restarted and a replica has not reported since. Its reports are not the group's history. */
+  isMasterInDoubt = false;
+  /** The line for the configuration file; null before the first one. */
+  line: string | null = null;
+  /** The facts in that line whose change is worth a write. */
+  signature = '';
+
+  constructor(saved: SavedHistory | null = null, nowMs = 0) {
+    this.lineage = new GroupLineage(saved?.lineage);
+    const samples = saved?.samples.map((sample) => ({ ...sample, atMs: nowMs + sample.atMs }));
+    this.progress = new Progress(this.lineage, samples);
+  }
+}
