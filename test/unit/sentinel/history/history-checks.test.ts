@@ -5,7 +5,7 @@ import {
   SERVER_PORT,
   SentinelWorld,
   type SentinelSettings,
-} from '../../support/sentinel-world.js';
+} from '../../../support/sentinel-world.js';
 
 const STOCK = ['data-loss-guards no', 'aof-resume-replication no'];
 const AOF = ['appendonly yes'];
