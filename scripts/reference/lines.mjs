@@ -136,7 +136,7 @@ export const LINES = {
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
     '-down-when-refused': 'the timeout applies, to stop a [chain of failovers](failover.md#a-dead-master)',
-    '+empty-master': 'a replica refuses a master that has returned empty',
+    '+empty-master': 'the master has restarted with less data than this server has',
     '-failover-refused': 'no failover begins; the reason follows `#`',
     '-slave -sentinel -master': 'a lost instance was forgotten',
     '+pfail +fail -fail': 'cluster: a node is suspected, has failed, or is back',
@@ -210,6 +210,7 @@ export const LINES = {
     repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
     repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
+    data_loss_guards: '`yes` while the [guards](failover.md#guards) are on; absent otherwise',
     sentinel_duplicates: 'at a sentinel: the addresses of others that use its id; absent without any',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the position and error',
