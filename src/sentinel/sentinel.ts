@@ -37,7 +37,7 @@ import { GroupHistory } from './history/group-history.js';
 import { HistoryChecks } from './history/history-checks.js';
 import { HistoryStore } from './history/history-store.js';
 import { Hellos } from './hellos.js';
-import type { InstanceWatcher, WatchedInstance } from './instances/instance.js';
+import { groupOf, type InstanceWatcher, type WatchedInstance } from './instances/instance.js';
 import type { PingAnswer } from './instances/instance-link.js';
 import { InputClock } from './input-clock.js';
 import { LostInstances } from './lost-instances.js';
@@ -535,8 +535,4 @@ export class Sentinel implements InstanceWatcher {
     const words = [from, to].flatMap((each) => [announcedHost(each, announceHostnames), String(each.port)]);
     this.scripts.schedule(path, [master.name, role, 'start', ...words]);
   }
-}
-
-function groupOf(instance: WatchedInstance): MonitoredMaster {
-  return instance.role === 'master' ? instance : instance.master;
 }

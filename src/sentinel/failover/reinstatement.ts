@@ -21,7 +21,7 @@ const SETTLING_MS = 1000;
 
 export type ReinstatementContext = Pick<
   Sentinel,
-  'hellos' | 'isWatched' | 'log' | 'nowMs' | 'platform' | 'reports' | 'store'
+  'hellos' | 'historyChecks' | 'isWatched' | 'log' | 'nowMs' | 'platform' | 'reports' | 'store'
 >;
 
 export class Reinstatement {
@@ -33,6 +33,7 @@ export class Reinstatement {
   isDue(master: MonitoredMaster): boolean {
     const nowMs = this.sentinel.nowMs();
     if (master.isDurable) return isOnlyCandidate(master, nowMs);
+    if (!this.sentinel.historyChecks.mayReinstate(master)) return false;
     return this.#failed.get(master) !== master.reportedRoleSinceMs && master.isBestReplica(nowMs);
   }
 

@@ -1,5 +1,6 @@
 /** Derives a group's history from the INFO replies of its servers, and judges each server by it. */
 import { isAddress, joinHostPort } from '../instances/address.js';
+import { groupOf } from '../instances/instance.js';
 import type { Hello } from '../hello.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
@@ -13,6 +14,7 @@ import {
   isProven,
   judgeHistory,
   MAX_LAG_FACTOR,
+  mayPromote,
   mayReconfigure,
   PENDING,
   presumedPosition,
@@ -32,7 +34,7 @@ export class HistoryChecks {
 
   /** Takes the latest INFO of a server. */
   noteReport(server: Server): void {
-    const master = server.role === 'master' ? server : server.master;
+    const master = groupOf(server);
     if (server.role === 'master') this.#noteRestart(server);
     this.#findHolders(master);
     if (!master.history.isMasterInDoubt) this.#extendHistory(master, server);
@@ -41,7 +43,7 @@ export class HistoryChecks {
 
   /** Takes a hello that a server has delivered. Returns whether it is from the group's own sentinels. */
   noteHello(server: Server, hello: Hello): boolean {
-    const master = server.role === 'master' ? server : server.master;
+    const master = groupOf(server);
     const isOfName = hello.masterName === master.name;
     if (!this.sentinel.hasGuards || (isOfName && master.peers.has(hello.runId))) return true;
     const { masterHost: host, masterPort: port } = hello;
@@ -85,14 +87,19 @@ export class HistoryChecks {
 
   /** Whether the server that answers at an address now may get REPLICAOF. */
   mayReconfigure(server: Server): boolean {
-    if (!this.sentinel.hasGuards) return true;
-    const master = server.role === 'master' ? server : server.master;
+    return mayReconfigure(this.#verdictOn(server));
+  }
+
+  /** Whether the monitored server, which has become a replica, may be the master again. */
+  mayReinstate(master: MonitoredMaster): boolean {
+    return mayPromote(this.#verdictOn(master), false);
+  }
+
+  #verdictOn(server: Server): Verdict {
     const { dataset, identifiedSinceMs } = server;
-    const verdict =
-      dataset === null || identifiedSinceMs === null
-        ? PENDING
-        : judgeHistory(this.#factsOf(server, dataset), groupRecordOf(master));
-    return mayReconfigure(verdict);
+    if (!this.sentinel.hasGuards) return CURRENT;
+    if (dataset === null || identifiedSinceMs === null) return PENDING;
+    return judgeHistory(this.#factsOf(server, dataset), groupRecordOf(groupOf(server)));
   }
 
   #factsOf(server: Server, dataset: DatasetReport): ServerFacts {
@@ -113,13 +120,15 @@ export class HistoryChecks {
       history.restart = {
         loaded: dataset,
         position: isAfterLoss ? earlier.position : lineage.positionOf(dataset),
-        isOtherServer: facts.hasOutsiders || record.configFile !== dataset.configFile,
+        isOtherServer: facts.hasOutsiders || !dataset.isMaster || record.configFile !== dataset.configFile,
         before: earlier?.before ?? progress.latest,
         seenMs,
       };
       for (const replica of master.replicas.values()) this.sentinel.reports.askSince(replica, seenMs);
     }
-    if (!isRecent(dataset) || master.reportedRole !== 'master' || master.isDurable) history.restart = null;
+    // A server that follows one of its replicas has been replaced already.
+    const isReplaced = [...master.replicas.values()].some(({ address }) => master.follows(address));
+    if (!isRecent(dataset) || isReplaced || master.isDurable) history.restart = null;
   }
 
   #findHolders(master: MonitoredMaster): void {

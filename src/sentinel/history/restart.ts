@@ -16,7 +16,7 @@ export interface Restart {
   readonly loaded: DatasetReport;
   /** What it has loaded of the group's history; null if its ids do not show that. */
   readonly position: Position | null;
-  /** It has replicas or a configuration file that its predecessor did not have. */
+  /** It has replicas, a master or a configuration file that its predecessor did not have. */
   readonly isOtherServer: boolean;
   /** The group's state before the restart. */
   readonly before: Sample;

@@ -1,6 +1,7 @@
 /** A sentinel's knowledge of a server, as facts for verdict.ts. */
 import { isFormed } from '../instances/durable-report.js';
 import { addressOf, isAddress, sameAddress } from '../instances/address.js';
+import { groupOf } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { DatasetReport } from './dataset-report.js';
@@ -22,7 +23,7 @@ export function serverFactsOf(
   masters: Iterable<MonitoredMaster>,
   nowMs: number,
 ): ServerFacts {
-  const master = server.role === 'master' ? server : server.master;
+  const master = groupOf(server);
   const claim = server.claim !== null && nowMs < server.claim.atMs + CLAIM_MS ? server.claim : null;
   const isClaimedByName = claim !== null && claim.name !== master.name;
   const { durable } = server;

@@ -16,6 +16,10 @@ import type { Replica } from './replica.js';
 /** All kinds of instances. */
 export type WatchedInstance = MonitoredMaster | Replica | Peer;
 
+export function groupOf(instance: WatchedInstance): MonitoredMaster {
+  return instance.role === 'master' ? instance : instance.master;
+}
+
 /** Receives the events of all instances. */
 export interface InstanceWatcher {
   readonly options: SentinelOptions;

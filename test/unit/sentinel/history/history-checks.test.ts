@@ -65,7 +65,7 @@ function reuseAddress(group: SentinelWorld, name: string, lines: readonly string
   ];
   const { disk } = group.processOf(name);
   disk.replaceFileSync(group.member(name).configPath, Buffer.from(`${text.join('\n')}\n`), 0o644);
-  disk.unlinkSync('dump.rdb');
+  if (disk.statusSync('dump.rdb') !== null) disk.unlinkSync('dump.rdb');
   group.kill(name);
   group.restart(name);
 }
@@ -316,6 +316,16 @@ describe('a server of another group at a reused address', () => {
     expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toHaveLength(2);
   });
 
+  it("is replaced and left alone if it is a replica at the master's address", () => {
+    const group = startGroup(2, SLOW);
+    write(group, 'server-1', 'ours');
+    group.startServer('their-server', null, STOCK);
+    reuseAddress(group, 'server-1', [`replicaof ${group.address('their-server')} ${SERVER_PORT}`]);
+    group.advance(60_000);
+    expect([group.masterAt('sentinel-1'), group.call('server-2', 'DBSIZE')]).toEqual(['server-2', KEYS]);
+    expect(entryOf(group, 'server-1')).toMatchObject({ history: 'foreign' });
+  });
+
   it('is left alone if it is a replica', () => {
     const group = startGroup(3);
     group.startServer('their-master', null, STOCK);
@@ -326,6 +336,18 @@ describe('a server of another group at a reused address', () => {
     expect(group.has('+failover-end')).toBe(true);
     expect(group.call('server-3', 'INFO')).toContain(`master_host:${group.address('their-master')}`);
   });
+});
+
+it('a master that has switched over unseen is not reinstated without its data', () => {
+  const group = startGroup(2);
+  write(group, 'server-1', 'key');
+  group.advance(12_000);
+  for (const name of group.sentinelNames()) group.kill(name);
+  group.kill('server-2');
+  reuseAddress(group, 'server-1', [`replicaof ${group.address('server-2')} ${SERVER_PORT}`]);
+  for (let i = 1; i <= 3; i++) group.restart(`sentinel-${i}`);
+  group.advance(60_000);
+  expect(group.role('server-1')).toBe('slave');
 });
 
 it('a replica that has become the master of another name is left alone', () => {
