@@ -17,6 +17,11 @@ export interface CommonOptions {
    * in this process have no files on disk, and separate processes have temporary ones.
    */
   readonly dir?: string;
+  /**
+   * No automatic step destroys the only copy of data, as in a deployment of Vedette (docs/reference/failover.md#guards).
+   * Default: false, as in Redis. A durable topology always has the guards.
+   */
+  readonly guards?: boolean;
   /** Further lines for the configuration of every server: `['maxmemory 100mb', 'appendonly yes']`. */
   readonly directives?: readonly string[];
   /**
@@ -100,6 +105,7 @@ const COMMON_OPTIONS: OptionReaders<CommonOptions> = {
   password: text,
   tls: yesOrNo,
   dir: text,
+  guards: yesOrNo,
   directives: configurationLines,
   log: {
     expected: 'true, false or a function',

@@ -2,6 +2,7 @@
 import { linesWith, serverConfiguration } from '../topologies/configuration.js';
 import { flushMasters, type Roles } from '../topologies/control/roles.js';
 import { LabError } from '../topologies/errors.js';
+import { guardSetting } from '../topologies/guards.js';
 import { Member } from '../topologies/member.js';
 import {
   linesOf,
@@ -24,11 +25,16 @@ export class SingleServer extends Topology {
     super(platform, options);
     const { password } = options;
     const place = this.placeOf('server-1', port);
+    const ownLines = linesOf(options.serverDirectives, 0);
     const configuration = serverConfiguration({
       ...place,
       master: null,
       password,
-      directives: [...linesWith(this.networkDirectives(place.name)), ...linesOf(options.serverDirectives, 0)],
+      directives: [
+        ...linesWith(this.networkDirectives(place.name)),
+        ...linesWith(guardSetting(options, 'vedette', ownLines)),
+        ...ownLines,
+      ],
     });
     this.server = new Member(platform, {
       ...place,

@@ -44,6 +44,7 @@ export class TopologyEnvironment {
     const common: TopologySettings = {
       ...(options.password === undefined ? {} : { password: options.password }),
       hasTls: options.tls ?? false,
+      hasGuards: options.guards ?? false,
       ...(options.startTimeoutMs === undefined ? {} : { startTimeoutMs: options.startTimeoutMs }),
       ...(options.directives === undefined ? {} : { serverDirectives: options.directives }),
       findPorts: (count, companionDistance) => this.ports.take(count, companionDistance),

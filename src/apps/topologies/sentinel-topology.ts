@@ -19,6 +19,7 @@ import {
   durableGroupProblem,
 } from './durability.js';
 import { LabError } from './errors.js';
+import { guardSetting } from './guards.js';
 import { valueOf } from './kept-configuration.js';
 import type { KeptMember, KeptSentinelTopology } from './kept-members.js';
 import { Member } from './member.js';
@@ -60,7 +61,7 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly sentinelDirectives?: Directives;
   /**
    * The state that an earlier run left in `directory`. The topology continues with its ports, roles, data and
-   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast`, `proxyPort` and `hasTls` apply then.
+   * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast`, `hasGuards`, `proxyPort` and `hasTls` apply then.
    */
   readonly kept?: KeptSentinelTopology;
 }
@@ -224,6 +225,8 @@ export class SentinelTopology extends Topology {
     const count = ports.servers.length;
     const master = port === ports.master ? null : { host: this.host, port: ports.master };
     const network = this.networkDirectives(place.name, ['replica-announce-ip'], kept?.servers[index]!.lines);
+    const engine = enginesOf(this.options.servers)[index]!;
+    const guards = this.guardsOf(engine, kept?.servers[index]);
     const configuration =
       kept === undefined
         ? serverConfiguration({
@@ -232,6 +235,7 @@ export class SentinelTopology extends Topology {
             password,
             directives: [
               ...linesWith(network),
+              ...linesWith(guards),
               ...durableDirectives(isDurable, count),
               ...linesOf(serverDirectives, index),
             ],
@@ -239,12 +243,12 @@ export class SentinelTopology extends Topology {
         : resumedConfiguration(kept.servers[index]!.lines, place.directory, {
             ...place.listening,
             ...network,
+            ...guards,
             appendonly: 'yes',
             slaveof: null,
             replicaof: master === null ? null : `${master.host} ${master.port}`,
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(count)) } : {}),
           });
-    const engine = enginesOf(this.options.servers)[index]!;
     return new Member(this.platform, {
       ...place,
       engine,
@@ -265,6 +269,7 @@ export class SentinelTopology extends Topology {
     const engine = enginesOf(options.sentinels)[index]!;
     const isFast = options.isFast === true && engine === 'vedette';
     const fast = isFast ? { [`sentinel down-when-refused ${this.masterName}`]: 'yes' } : {};
+    const guards = this.guardsOf(engine, kept?.sentinels[index]);
     const configuration =
       kept === undefined
         ? sentinelConfiguration({
@@ -279,6 +284,7 @@ export class SentinelTopology extends Topology {
             directives: [
               ...linesWith(network),
               ...linesWith(fast),
+              ...linesWith(guards),
               ...linesOf(options.sentinelDirectives, index),
             ],
           })
@@ -287,9 +293,16 @@ export class SentinelTopology extends Topology {
             ...network,
             ...(downAfterMs === undefined ? {} : { [downAfter]: String(downAfterMs) }),
             ...fast,
+            ...guards,
             ...this.masterChange(kept.sentinels[index]!, ports.master),
           });
     return new Member(this.platform, { ...place, engine, configuration });
+  }
+
+  private guardsOf(engine: Engine, member: KeptMember | undefined): Record<string, string | null> {
+    const { options } = this;
+    const serverLines = options.kept?.master.lines ?? linesOf(options.serverDirectives, 0);
+    return guardSetting(options, engine, serverLines, member?.lines);
   }
 
   /** Lines for a sentinel that missed the last failover. It learns the replicas from the master. */

@@ -43,6 +43,11 @@ export interface TopologySettings {
    * other engines than Vedette have no such settings. A topology that an earlier run left keeps its settings if this is absent.
    */
   readonly isFast?: boolean;
+  /**
+   * False: Vedette's members lose data where Redis does, unless they are durable or their own lines ask for safety. Absent: they
+   * have the product's default.
+   */
+  readonly hasGuards?: boolean;
   /** All connections are TLS connections, with certificates made for this topology. */
   readonly hasTls?: boolean;
   /** Further lines for every server's configuration, or for each by its number. */

@@ -8,6 +8,7 @@ import { clusterProblem, memberOf, viewOf } from './cluster-readiness.js';
 import { coversSlot } from './cluster-view.js';
 import { linesWith, resumedConfiguration, serverConfiguration } from '../configuration.js';
 import { ACKNOWLEDGEMENTS, acknowledgementsFor, durableDirectives } from '../durability.js';
+import { guardSetting } from '../guards.js';
 import type { KeptCluster } from '../kept-members.js';
 import { Member } from '../member.js';
 import type { Engine } from '../programs.js';
@@ -37,7 +38,7 @@ export interface ClusterTopologySettings extends TopologySettings {
   readonly proxyPort?: number;
   /**
    * The state that an earlier run left in `directory`. The cluster continues with its ports, roles, data and
-   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast`, `proxyPort` and `hasTls` apply then.
+   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast`, `hasGuards`, `proxyPort` and `hasTls` apply then.
    */
   readonly kept?: KeptCluster;
 }
@@ -198,6 +199,8 @@ export class ClusterTopology extends Topology {
       kept?.nodes[index]!.lines,
     );
     const groupSize = smallestGroupOf(this.options);
+    const ownLines = kept?.nodes[index]!.lines ?? linesOf(serverDirectives, index);
+    const guards = guardSetting(this.options, engine, ownLines);
     const configuration =
       kept === undefined
         ? serverConfiguration({
@@ -210,7 +213,8 @@ export class ClusterTopology extends Topology {
               ...linesWith(network),
               ...durableDirectives(isDurable, groupSize),
               ...linesWith(fast),
-              ...linesOf(serverDirectives, index),
+              ...linesWith(guards),
+              ...ownLines,
             ],
           })
         : resumedConfiguration(kept.nodes[index]!.lines, place.directory, {
@@ -218,6 +222,7 @@ export class ClusterTopology extends Topology {
             ...network,
             appendonly: 'yes',
             ...fast,
+            ...guards,
             ...(nodeTimeoutMs === undefined ? {} : { 'cluster-node-timeout': String(nodeTimeoutMs) }),
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(groupSize)) } : {}),
           });

@@ -43,6 +43,7 @@ export interface CompareFlags extends ConfigurationFiles, Limits {
   readonly from?: string;
   readonly durable?: true;
   readonly fast?: true;
+  readonly guards?: true;
   readonly proxy?: true;
   readonly tls?: true;
   readonly exec?: string;
@@ -158,6 +159,7 @@ function compareOptions(command: Command): Command {
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
     .option('--fast', 'also measure Vedette with down-when-refused, as in `vedette up --fast`')
+    .option('--guards', "keep Vedette's data-loss guards on, instead of losing data where Redis does")
     .option('--proxy', 'also measure clients behind a proxy, and count commands that ran twice')
     .option('--tls', 'use TLS for all connections')
     .option(
@@ -186,6 +188,8 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
   }
   if (flags.fast === true && !flags.engine.includes('vedette'))
     throw new RangeError('Stock Redis has no down-when-refused. Add vedette to --engine');
+  if (flags.guards === true && !flags.engine.includes('vedette'))
+    throw new RangeError('Stock Redis has no data-loss guards. Add vedette to --engine');
   const { exec: command, hold: holdMs = DEFAULT_HOLD_MS, topology, masterName } = flags;
   if (command !== undefined && flags.tls === true)
     throw new RangeError('--exec cannot observe encrypted connections. Leave out --tls');
@@ -203,6 +207,7 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
       ...(hasProxy ? (['proxied'] as const) : []),
     ],
     hasTls: flags.tls ?? false,
+    ...(flags.guards === true ? { hasGuards: true } : {}),
     ...(topology === undefined ? {} : { topologies: topology }),
     ...(masterName === undefined ? {} : { masterName }),
     ...(command === undefined ? {} : { program: { command, holdMs } }),

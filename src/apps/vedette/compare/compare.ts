@@ -90,7 +90,7 @@ function requireWritable({ disk }: Platform, { reportFile, resultsFile }: Compar
 /** Prints the fault, the expected duration, and the time without writes that the configuration implies. */
 function announce(screen: Screen, settings: CompareSettings, expectedMs: readonly number[]): void {
   const { fault, trials, hasTls, program } = settings;
-  const described = { ...settings, tls: hasTls, command: program?.command };
+  const described = { ...settings, tls: hasTls, guards: settings.hasGuards, command: program?.command };
   const { bold } = screen.colors;
   for (const line of wrapText(`Fault: ${describeFault(described)}`)) screen.line(bold(line));
   paragraph(

@@ -20,6 +20,8 @@ export interface CompareResults {
     readonly clients: number;
     /** Whether all connections used TLS. */
     readonly tls: boolean;
+    /** Present with `--guards`. */
+    readonly guards?: boolean;
     /** Only if it differs from `downAfterMs`. */
     readonly nodeTimeoutMs?: number;
     /** The command of `--exec`. With it `rate` and `clients` do not apply. */

@@ -67,6 +67,7 @@ export async function runComparison(
       rate,
       clients,
       tls: hasTls,
+      ...(settings.hasGuards === true ? { guards: true } : {}),
       nodeTimeoutMs,
       command: program?.command,
     },

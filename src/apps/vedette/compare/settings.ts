@@ -65,6 +65,8 @@ export interface CompareSettings {
   readonly variants: readonly Variant[];
   /** All connections of all columns use TLS. */
   readonly hasTls: boolean;
+  /** Vedette's members keep `data-loss-guards` on. Default: only durable ones do. */
+  readonly hasGuards?: boolean;
   /** Only these columns. Default: all. */
   readonly topologies?: readonly TopologyName[];
   readonly masterName?: string;

@@ -57,7 +57,7 @@ const RETRY_DELAY_MS = 20;
 export async function startSubject(
   platform: Platform,
   { mode, engine, durability, electionDelay, variant }: Column,
-  settings: Pick<CompareSettings, 'downAfterMs' | 'nodeTimeoutMs' | 'hasTls' | 'masterName'>,
+  settings: Pick<CompareSettings, 'downAfterMs' | 'nodeTimeoutMs' | 'hasTls' | 'hasGuards' | 'masterName'>,
   network: FaultNetwork | undefined,
 ): Promise<Subject> {
   const engines = repeatEngine(engine.engine, SERVERS);
@@ -69,6 +69,7 @@ export async function startSubject(
     isDurable: durability === 'durable',
     isFast: variant !== undefined,
     hasTls: settings.hasTls,
+    hasGuards: settings.hasGuards ?? false,
     ...importedServerSettings(imported, electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
     ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
     ...(network === undefined ? {} : { network }),

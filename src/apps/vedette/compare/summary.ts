@@ -75,6 +75,7 @@ export function describeLoad({
   downAfterMs,
   nodeTimeoutMs,
   tls,
+  guards,
 }: Omit<RunSettings, 'fault' | 'trials'>): string {
   const load =
     command === undefined
@@ -84,7 +85,8 @@ export function describeLoad({
     nodeTimeoutMs === undefined
       ? `down-after-milliseconds and cluster-node-timeout ${downAfterMs}`
       : `down-after-milliseconds ${downAfterMs}, cluster-node-timeout ${nodeTimeoutMs}`;
-  return `${load}; ${timeouts}.${tls ? ' All connections use TLS.' : ''}`;
+  const guarded = guards === true ? ' Vedette has its data-loss guards on.' : '';
+  return `${load}; ${timeouts}.${tls ? ' All connections use TLS.' : ''}${guarded}`;
 }
 
 export function summarise(results: CompareResults): string[] {

@@ -1,4 +1,4 @@
-/** The options `--durable` and `--fast` of `vedette up`. */
+/** The options `--durable`, `--fast` and `--guards` of `vedette up`. */
 import { acknowledgementsFor } from '../../topologies/durability.js';
 import type { TopologySettings } from '../../topologies/topology.js';
 import type { UpFlags } from './up-command.js';
@@ -9,16 +9,18 @@ import type { UpFlags } from './up-command.js';
  * @throws RangeError if such servers cannot have the settings
  */
 export function failoverSettingsFrom(
-  { durable, fast, engine }: Pick<UpFlags, 'durable' | 'fast' | 'engine'>,
+  { durable, fast, guards, engine }: Pick<UpFlags, 'durable' | 'fast' | 'guards' | 'engine'>,
   groupSize: number,
-): Pick<TopologySettings, 'isDurable' | 'isFast'> {
+): Pick<TopologySettings, 'isDurable' | 'isFast' | 'hasGuards'> {
   if (fast === true && engine !== 'vedette')
     throw new RangeError("--fast needs Vedette's servers: stock Redis has no such setting");
-  const isFast = fast ?? false;
-  if (durable !== true) return { isFast };
+  if (guards === true && engine !== 'vedette')
+    throw new RangeError("--guards needs Vedette's servers: stock Redis has no such setting");
+  const common = { isFast: fast ?? false, hasGuards: guards ?? false };
+  if (durable !== true) return common;
   if (engine !== 'vedette')
     throw new RangeError('--durable needs the servers of Vedette: stock Redis has no such mode');
   // Checks the number of replicas before anything starts.
   acknowledgementsFor(groupSize);
-  return { isDurable: true, isFast };
+  return { isDurable: true, ...common };
 }

@@ -42,6 +42,7 @@ export interface UpFlags extends RelayFlags, ConfigurationFiles {
   readonly verbose?: true;
   readonly durable?: true;
   readonly fast?: true;
+  readonly guards?: true;
   readonly demo?: true;
   readonly proxy?: true;
   readonly proxyPort?: number;
@@ -114,7 +115,10 @@ export function addUpCommands(
       )
       .option('--proxy', 'also start a proxy: one address that always reaches the master')
       .option('--proxy-port <port>', PROXY_PORT_HELP, portOrFree)
-      .option('--demo', '--proxy with a running counter, plus --fast and --durable where supported'),
+      .option(
+        '--demo',
+        '--proxy with a running counter, plus --fast, --guards and --durable where supported',
+      ),
   ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
     const makePlan = (context: PlanContext): Plan => planSentinel(platform, flags, context);
@@ -229,6 +233,7 @@ function commonOptions(command: Command): Command {
     )
     .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
     .option('--fast', 'replace a killed master immediately instead of after the timeout')
+    .option('--guards', 'keep the data-loss guards on, instead of losing data where Redis does')
     .option('--tls', 'encrypt all connections, with certificates generated for this topology')
     .option('--watch', 'serve a dashboard with fault injection, metrics and health checks')
     .addOption(

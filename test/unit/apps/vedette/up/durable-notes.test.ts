@@ -20,8 +20,10 @@ test('--durable is refused for stock servers and for a master without replicas',
   expect(failoverSettingsFrom({ engine: 'vedette', durable: true }, 3)).toEqual({
     isDurable: true,
     isFast: false,
+    hasGuards: false,
   });
-  expect(failoverSettingsFrom({ engine: 'stock' }, 1)).toEqual({ isFast: false });
+  expect(failoverSettingsFrom({ engine: 'stock' }, 1)).toEqual({ isFast: false, hasGuards: false });
+  expect(() => failoverSettingsFrom({ engine: 'stock', guards: true }, 3)).toThrow(/--guards needs/);
   expect(() => failoverSettingsFrom({ engine: 'stock', fast: true }, 3)).toThrow(
     /stock Redis has no such setting/,
   );
