@@ -3,7 +3,7 @@
  * of {@link MasterDiscovery}, for several masters.
  *
  * Guarantees:
- * - Each round asks three nodes at the same time. If two nodes claim a slot, the claim with the greater configuration
+ * - Each round asks three nodes, and looks beyond a minority (cluster-round.ts). If two nodes claim a slot, the claim with the greater configuration
  *   epoch wins, so a node with an outdated view cannot redirect clients.
  * - Subscriptions at two nodes start a round as soon as these nodes know of a failover.
  * - The `master` event follows only after the master has confirmed its role with ROLE. One connection to each master
@@ -11,6 +11,7 @@
  * - A master that has lost all its slots is dropped, whether or not the new owner answers.
  * - Configured nodes stay in the list for ever. Discovered nodes are added.
  */
+import type { Timers } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
 import { keySlot, SLOT_COUNT } from '../base/resp/key-slot.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
@@ -41,6 +42,7 @@ import {
   type WithAddressList,
 } from './options.js';
 import { QueryPool } from './query-pool.js';
+import { minorityWaitMs } from './round-waits.js';
 import { SlotMap, slotsText, type SlotOwner } from './slot-map.js';
 import { withTls } from './tls-options.js';
 
@@ -51,7 +53,7 @@ export interface ClusterDiscoveryOptions extends DiscoveryOptions {
   readonly nodes: readonly HostAndPort[];
   readonly username?: string;
   readonly password?: Password;
-  /** Time for a node to accept a connection and to answer; 500 when absent. */
+  /** Time for a node to accept a connection and to answer; 500 when absent. It is extended while only a minority has answered. */
   readonly nodeTimeoutMs?: number;
 }
 
@@ -70,8 +72,6 @@ interface Watched {
   check: ClientConnection | null;
 }
 
-const ASKED_NODES = 3;
-
 const OPTIONS: OptionReaders<ClusterDiscoveryOptions> = {
   nodes: addresses,
   username: text,
@@ -82,6 +82,10 @@ const OPTIONS: OptionReaders<ClusterDiscoveryOptions> = {
 
 export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private readonly map = new SlotMap();
+  private readonly timers: Timers;
+  private readonly timeoutMs: number;
+  /** Whether a round has ended with an answer. Until then the map may be that of a stale node. */
+  private hasMap = false;
   private readonly list: NodeList;
   private readonly queries: QueryPool<ClusterQuery>;
   private readonly subscriptions: FailoverSubscriptions;
@@ -111,8 +115,12 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     if (options.nodes.length === 0)
       throw new TypeError('ClusterDiscovery needs at least one node in the option nodes');
     const timeoutMs = options.nodeTimeoutMs ?? 500;
+    this.timeoutMs = timeoutMs;
+    this.timers = platform.timers;
     this.list = new NodeList(options.nodes);
-    this.queries = new QueryPool((address) => new ClusterQuery(platform, address, credentials, timeoutMs));
+    this.queries = new QueryPool(
+      (address) => new ClusterQuery(platform, address, credentials, minorityWaitMs(timeoutMs)),
+    );
     this.subscriptions = new FailoverSubscriptions({
       platform,
       masterName: null,
@@ -215,11 +223,13 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     const others = this.list.inOrder().filter((node) => !first.some((hint) => sameAddress(hint, node)));
     return new ClusterRound({
       nodes: [...first, ...others],
-      answers: ASKED_NODES,
+      timers: this.timers,
+      timeoutMs: this.timeoutMs,
+      toReachable: this.toReachable,
       ask: (node, callback) => this.queries.of(node).ask(callback),
       onAnswer: (node, views) => this.acceptViews(node, views),
       onRefusal: ({ source }) => this.list.moveToEnd(source),
-      onEnd: (answered, refusals) => this.finishRound(answered, refusals),
+      onEnd: (answered, refusals, asked) => this.finishRound(answered, refusals, asked),
     });
   }
 
@@ -234,11 +244,15 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
         return flags.has('myself') ? [node, ...announced] : announced;
       }),
     );
-    if (this.isWatching) this.reconcile();
+    if (this.isWatching && this.hasMap) this.reconcile();
   }
 
-  private finishRound(answered: number, refusals: readonly Refusal[]): void {
-    this.queries.keepOnly(this.nodes);
+  private finishRound(answered: number, refusals: readonly Refusal[], asked: readonly HostAndPort[]): void {
+    this.queries.keepOnly([...this.nodes, ...asked]);
+    if (answered > 0 && !this.hasMap) {
+      this.hasMap = true;
+      if (this.isWatching) this.reconcile();
+    }
     this.endRound(answered === 0 ? new DiscoveryError('any slot', refusals) : undefined);
     if (this.isWatching) this.subscriptions.update();
   }

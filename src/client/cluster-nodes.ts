@@ -43,6 +43,17 @@ export interface NodeAddress extends HostAndPort {
   readonly busPort: number;
 }
 
+/** Whether the node that replies suspects this one, or knows that it has failed. */
+export function isSuspected({ flags }: NodeView): boolean {
+  return flags.has('fail?') || flags.has('fail');
+}
+
+/** Whether the node that replies reaches most masters with slots. If it does not, they may have failed over without its knowledge. */
+export function reachesMajority(views: readonly NodeView[]): boolean {
+  const owners = views.filter(({ masterId, slots }) => masterId === null && slots.length > 0);
+  return owners.length === 0 || 2 * owners.filter(isSuspected).length < owners.length;
+}
+
 /** Parses all nodes in the order of the reply. Lines in another format are left out. */
 export function parseClusterNodes(text: string): NodeView[] {
   return text.split('\n').flatMap((line) => parseNodeLine(line) ?? []);

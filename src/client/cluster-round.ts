@@ -1,73 +1,151 @@
 /**
- * One round of queries to a cluster. It asks several nodes at the same time, replaces each one that fails by the next
- * node, and ends when enough nodes have answered or no node is left.
+ * One round of queries to a cluster. It asks three nodes, including those that the answers name, and replaces each one that fails or is slow.
+ *
+ * A node that does not reach most masters may be on the stale side of a partition. Then the round also asks the nodes that it
+ * suspects, and waits longer (round-waits.ts). An answer that comes after the end is still passed on.
  */
 import { isError } from '../base/platform/is-error.js';
-import type { HostAndPort } from './address.js';
-import type { NodeView } from './cluster-nodes.js';
+import type { Timer, Timers } from '../base/platform/platform.js';
+import { formatAddress, type HostAndPort } from './address.js';
+import { isSuspected, reachesMajority, type NodeView } from './cluster-nodes.js';
+import { Deadline, TLS_TURNS } from './deadline.js';
 import type { Refusal } from './discovery.js';
+import { ClientError } from './errors.js';
+import { GRACE_MS } from './round-waits.js';
+
+const ASKED_NODES = 3;
+/** Limits the queries to the other side of a partition in a large cluster. */
+const MAX_SUSPECTED_NODES = 8;
 
 export interface ClusterRoundContext {
   /** The nodes in the order in which to ask them. */
   readonly nodes: readonly HostAndPort[];
-  /** The number of answers to wait for, if there are that many nodes. */
-  readonly answers: number;
+  readonly timers: Timers;
+  /** The time for a node, unless only a minority has answered. */
+  readonly timeoutMs: number;
+  readonly toReachable: (announced: HostAndPort) => HostAndPort;
   ask(node: HostAndPort, callback: (answer: Error | readonly NodeView[]) => void): void;
   /** Called for each answer as it arrives. */
   onAnswer(node: HostAndPort, views: readonly NodeView[]): void;
   onRefusal(refusal: Refusal): void;
   /** Called once. The refusals are in the order of arrival. */
-  onEnd(answered: number, refusals: readonly Refusal[]): void;
+  onEnd(answered: number, refusals: readonly Refusal[], asked: readonly HostAndPort[]): void;
+}
+
+interface Query {
+  readonly node: HostAndPort;
+  state: 'awaited' | 'slow' | 'overdue' | 'done';
+  readonly timers: Timer[];
 }
 
 export class ClusterRound {
-  private readonly waiting: HostAndPort[];
+  /** Both by address. */
+  private readonly unasked: Map<string, HostAndPort>;
+  private readonly queries = new Map<string, Query>();
   private readonly refusals: Refusal[] = [];
-  private underWay = 0;
-  private answered = 0;
+  /** The ids of the nodes that have answered, and of those among them that reach most masters. */
+  private readonly answered = new Set<string>();
+  private readonly inMajority = new Set<string>();
+  private hasAskedSuspected = false;
   private hasEnded = false;
 
   constructor(private readonly context: ClusterRoundContext) {
-    this.waiting = [...context.nodes];
+    this.unasked = new Map(context.nodes.map((node) => [formatAddress(node), node]));
   }
 
   start(): void {
-    for (let i = 0; i < this.context.answers; i++) this.askNext();
-    this.endWhenDone();
+    this.advance();
   }
 
-  /** Ends the round without further callbacks. */
   abort(): void {
     this.hasEnded = true;
+    for (const { timers } of this.queries.values()) for (const timer of timers) timer.cancel();
   }
 
-  private askNext(): void {
-    const node = this.waiting.shift();
-    if (node === undefined) return;
-    this.underWay++;
-    this.context.ask(node, (answer) => {
-      if (this.hasEnded) return;
-      this.underWay--;
-      if (isError(answer)) this.refuse({ source: node, error: answer });
-      else this.take(node, answer);
-      this.endWhenDone();
+  private count(state: Query['state']): number {
+    return [...this.queries.values()].filter((query) => query.state === state).length;
+  }
+
+  private advance(): void {
+    if (this.hasEnded) return;
+    const { answered, inMajority } = this;
+    const isConfirmed = inMajority.size > 1;
+    // Nodes that are not reachable at their announced addresses would be tried one after the other.
+    const hasTriedEnough = answered.size > 0 && this.count('slow') + this.count('overdue') >= ASKED_NODES;
+    for (const node of this.unasked.values()) {
+      if (answered.size + this.count('awaited') >= ASKED_NODES || hasTriedEnough) break;
+      if (isConfirmed && this.count('slow') > 0) break;
+      this.ask(node);
+    }
+    const isMinority = answered.size > 0 && inMajority.size === 0;
+    const awaitedCount =
+      this.count('awaited') +
+      (isConfirmed ? 0 : this.count('slow')) +
+      (isMinority ? this.count('overdue') : 0);
+    if (awaitedCount === 0) this.end();
+  }
+
+  private ask(node: HostAndPort): void {
+    const { context } = this;
+    const key = formatAddress(node);
+    if (this.queries.has(key)) return;
+    const become = (state: Query['state']) => (): void => {
+      query.state = state;
+      this.advance();
+    };
+    const timers = [
+      context.timers.after(Math.min(GRACE_MS, context.timeoutMs / 2), become('slow')),
+      new Deadline(context.timers, context.timeoutMs, TLS_TURNS, become('overdue')),
+    ];
+    const query: Query = { node, state: 'awaited', timers };
+    this.unasked.delete(key);
+    this.queries.set(key, query);
+    context.ask(node, (answer) => {
+      for (const timer of timers) timer.cancel();
+      query.state = 'done';
+      if (!isError(answer)) this.take(node, answer);
+      else if (!this.hasEnded) this.refuse({ source: node, error: answer });
+      this.advance();
     });
   }
 
   private take(node: HostAndPort, views: readonly NodeView[]): void {
-    this.answered++;
-    this.context.onAnswer(node, views);
+    const { context } = this;
+    context.onAnswer(node, views);
+    if (this.hasEnded) return;
+    const id = views.find(({ flags }) => flags.has('myself'))?.id ?? formatAddress(node);
+    const addressOf = ({ address }: NodeView) => (address === null ? [] : context.toReachable(address));
+    const peers = views
+      .filter(({ flags }) => !flags.has('myself') && !flags.has('handshake'))
+      .sort((a, b) => Math.sign(b.slots.length) - Math.sign(a.slots.length));
+    this.answered.add(id);
+    for (const peer of peers.filter((view) => !isSuspected(view)).flatMap(addressOf))
+      if (!this.queries.has(formatAddress(peer))) this.unasked.set(formatAddress(peer), peer);
+    if (reachesMajority(views)) {
+      this.inMajority.add(id);
+    } else if (this.inMajority.size === 0 && !this.hasAskedSuspected) {
+      this.hasAskedSuspected = true;
+      for (const peer of peers.filter(isSuspected).flatMap(addressOf).slice(0, MAX_SUSPECTED_NODES))
+        this.ask(peer);
+    }
   }
 
   private refuse(refusal: Refusal): void {
     this.refusals.push(refusal);
     this.context.onRefusal(refusal);
-    this.askNext();
   }
 
-  private endWhenDone(): void {
-    if (this.hasEnded || this.underWay > 0) return;
-    this.hasEnded = true;
-    this.context.onEnd(this.answered, this.refusals);
+  private end(): void {
+    const queries = [...this.queries.values()];
+    this.abort();
+    for (const { node, state } of queries) {
+      if (state !== 'done')
+        this.refuse({ source: node, error: new ClientError('TIMEOUT', 'No answer within the timeout') });
+    }
+    this.context.onEnd(
+      this.answered.size,
+      this.refusals,
+      queries.map(({ node }) => node),
+    );
   }
 }

@@ -7,12 +7,14 @@
  * - After every loss of the master's connection the sentinels are asked again. The client never just reconnects to
  *   the old address.
  * - Configured sentinels stay in the list for ever. Discovered ones are added.
+ * - Each round asks all sentinels, so neither their order nor their speed decides (sentinel-round.ts).
  * - An answer with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect
  *   clients. A majority of sentinels that were set up anew is followed.
  * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts), and does not
  *   get that password itself unless the configured sentinels need it (sentinel-logins.ts).
  * - A newer answer ends the use of the old master at once, before the new master is verified.
  */
+import type { Timers } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
@@ -40,6 +42,7 @@ import {
 } from './options.js';
 import { QueryPool } from './query-pool.js';
 import type { Reply } from './reply.js';
+import { minorityWaitMs } from './round-waits.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
 import { SentinelList } from './sentinel-list.js';
 import { SentinelLogins } from './sentinel-logins.js';
@@ -55,7 +58,7 @@ export interface MasterDiscoveryOptions extends DiscoveryOptions {
   readonly sentinelPassword?: Password;
   readonly masterUsername?: string;
   readonly masterPassword?: Password;
-  /** Time for a sentinel to accept a connection and to answer; 500 when absent. */
+  /** Time for a sentinel to accept a connection and to answer; 500 when absent. It is extended while only a minority has answered. */
   readonly sentinelTimeoutMs?: number;
   /** Other TLS options for the sentinels, or `false` for sentinels without TLS. Default: those in `tls`. */
   readonly sentinelTls?: TlsOptions | boolean;
@@ -77,6 +80,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** @internal For further connections to the sentinels. */
   readonly sentinelLogins: SentinelLogins;
   private readonly options: MasterDiscoveryOptions;
+  private readonly timers: Timers;
+  private readonly timeoutMs: number;
   private readonly list: SentinelList;
   private readonly queries: QueryPool<SentinelQuery>;
   private readonly subscriptions: FailoverSubscriptions;
@@ -120,13 +125,15 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     this.sentinelLogins = new SentinelLogins(options.sentinels, credentials, masterLogin);
     const credentialsAt = (address: HostAndPort): Credentials => this.sentinelLogins.at(address);
     const timeoutMs = options.sentinelTimeoutMs ?? 500;
+    this.timeoutMs = timeoutMs;
+    this.timers = machine.timers;
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
     this.newest = new NewestConfiguration(machine.timers);
     this.list = new SentinelList(options.sentinels, machine.ignoresSentinelPeers);
     this.confirmed = options.masterPassword === undefined ? null : new ConfirmedServers();
     this.queries = new QueryPool(
-      (address) => new SentinelQuery(platform, address, credentialsAt(address), timeoutMs),
+      (address) => new SentinelQuery(platform, address, credentialsAt(address), minorityWaitMs(timeoutMs)),
     );
     this.subscriptions = new FailoverSubscriptions({
       platform,
@@ -178,8 +185,11 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
 
   protected override newRound(): SentinelRound {
     this.hint = null;
-    return new SentinelRound(
+    const round: SentinelRound = new SentinelRound(
       {
+        timers: this.timers,
+        timeoutMs: this.timeoutMs,
+        isFollowing: this.lastMaster !== null,
         masterName: this.masterName,
         list: this.list,
         newest: this.newest,
@@ -192,14 +202,15 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
         // A caller of `resolve` gets a master that was verified in this round.
         isVerified: (address) => this.waiters.isEmpty && this.isCurrent(address),
       },
-      (outcome) => this.finishRound(outcome),
+      (outcome) => this.finishRound(outcome, round.poll.addresses),
     );
+    return round;
   }
 
-  private finishRound(outcome: RoundOutcome): void {
+  private finishRound(outcome: RoundOutcome, asked: readonly HostAndPort[]): void {
     const { hint } = this;
     this.hint = null;
-    this.queries.keepOnly(this.sentinels);
+    this.queries.keepOnly([...this.sentinels, ...asked]);
     if (outcome.kind === 'verified') {
       this.acceptMaster(outcome.master, outcome.connection);
       this.endRound(outcome.master);
@@ -213,7 +224,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   }
 
   /**
-   * Asks the sentinels now, and first one that has reported a failover.
+   * Asks the sentinels now, and prefers one that has reported a failover.
    * @param master the new master in its report. All sentinels report it, and each would interrupt its verification.
    */
   askFirst(source: HostAndPort, master?: HostAndPort): void {
@@ -275,6 +286,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     if (this.isCurrent(named.address)) return;
     const text = `${formatAddress(named.address)} is the master since config epoch ${named.configEpoch}`;
     this.dropMaster(new ClientError('SUPERSEDED', text));
+    this.retryWhileMissing();
   }
 
   /** Ends the use of the current master, if there is one. */

@@ -39,6 +39,16 @@ export class NewestConfiguration {
 
   constructor(private readonly timers: Timers) {}
 
+  /** The greatest epoch that counts; -1 before the first answer. */
+  get epoch(): number {
+    return this.newest?.configEpoch ?? -1;
+  }
+
+  /** Whether an answer counts, and has a greater epoch than all before. */
+  isNewer(answer: SentinelAnswer): boolean {
+    return answer.configEpoch > this.epoch && this.objectionTo(answer) === null;
+  }
+
   /** Returns why an answer does not count; null if it does. */
   objectionTo({ id, master, configEpoch }: SentinelAnswer): string | null {
     const { newest, abandoned } = this;
@@ -50,13 +60,11 @@ export class NewestConfiguration {
     return isLeftOver ? `${claim}, from before the other sentinels were recreated` : null;
   }
 
-  /** Takes an answer without an objection. Returns whether its epoch is greater than all before. */
-  accept(answer: SentinelAnswer): boolean {
-    const isNewer = answer.configEpoch > (this.newest?.configEpoch ?? -1);
+  /** Takes an answer without an objection. */
+  accept(answer: SentinelAnswer): void {
     this.newest = answer;
     this.group = new Map(answer.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
     this.group.set(answer.id, answer.configEpoch);
-    return isNewer;
   }
 
   /** Looks for a majority among all outdated answers of a round. */

@@ -2,8 +2,7 @@
  * The sentinels to ask, in order.
  *
  * Configured sentinels are never removed, even if no other sentinel reports them. The discovered sentinels are those in
- * the newest reply. A sentinel that replied moves to the front, so that the client waits only once for the timeout of a
- * dead one.
+ * the newest reply. A sentinel whose answer was followed moves to the front, where it decides a tie and gets a subscription.
  */
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 
@@ -25,7 +24,7 @@ export class SentinelList {
 
   constructor(
     configured: readonly HostAndPort[],
-    private readonly ignoresPeers = false,
+    readonly ignoresPeers = false,
   ) {
     const unique = new Map(configured.map((address) => [formatAddress(address), address]));
     this.entries = [...unique.values()].map((address) => ({ address, isConfigured: true, runId: null }));

@@ -26,11 +26,15 @@ export interface SentinelAnswer {
   readonly groupIds: readonly string[];
   /** The other sentinels of this master, without those that are down or have no address. */
   readonly others: readonly ReportedSentinel[];
+  /** The same with those that are down. */
+  readonly peers: readonly ReportedSentinel[];
 }
 
 type AnswerCallback = (error: Error | null, answer: SentinelAnswer | null) => void;
 
 export class SentinelQuery {
+  /** Whether a query has timed out, and none has been answered since. */
+  isSilent = false;
   private readonly connection: KeptConnection;
 
   constructor(
@@ -43,7 +47,7 @@ export class SentinelQuery {
     this.connection = new KeptConnection(platform, address, credentials, timeoutMs);
   }
 
-  /** Sends the query and calls back exactly once. Only one query at a time is allowed. */
+  /** Sends the query and calls back exactly once. */
   ask(masterName: string, callback: AnswerCallback): void {
     const connection = this.connection.open();
     const replies: Reply[] = [];
@@ -65,6 +69,8 @@ export class SentinelQuery {
           if (error === null) replies.push(reply);
           if (error === null && replies.length < commands.length) return;
           answered = true;
+          if (error === null) this.isSilent = false;
+          else if (error instanceof ClientError && error.code === 'TIMEOUT') this.isSilent = true;
           const result = error ?? readAnswer(this.connection.address, masterName, replies);
           // The next connection may have a login (sentinel-logins.ts).
           if (result instanceof ReplyError && result.code === 'NOAUTH') connection.close();
@@ -74,6 +80,18 @@ export class SentinelQuery {
         this.timeoutMs,
       );
     }
+  }
+
+  /** Calls back with the announced addresses; with none if the sentinel refuses or fails. */
+  askReplicas(masterName: string, callback: (replicas: readonly HostAndPort[]) => void): void {
+    this.connection.open().ask(
+      ['SENTINEL', 'REPLICAS', masterName],
+      (error, reply) => {
+        const entries = error === null && Array.isArray(reply) ? reply : [];
+        callback(entries.flatMap(readInstance).map(({ address }) => address));
+      },
+      this.timeoutMs,
+    );
   }
 
   close(): void {
@@ -107,15 +125,19 @@ function readAnswer(
     runId: typeof runId === 'string' ? runId : null,
     id,
     groupIds: [id, ...peers.map((peer) => fieldsOf(peer)?.get('runid') ?? '')],
-    others: peers.flatMap(readSentinel),
+    others: peers.filter((peer) => !isDown(peer)).flatMap(readInstance),
+    peers: peers.flatMap(readInstance),
   };
 }
 
-function readSentinel(reply: Reply): ReportedSentinel[] {
+function isDown(reply: Reply): boolean {
+  return (fieldsOf(reply)?.get('flags') ?? '').split(',').includes('s_down');
+}
+
+function readInstance(reply: Reply): ReportedSentinel[] {
   const fields = fieldsOf(reply);
   const address = readAddress(fields?.get('ip') ?? '', fields?.get('port') ?? '');
-  const isDown = (fields?.get('flags') ?? '').split(',').includes('s_down');
-  return address === null || isDown ? [] : [{ address, runId: fields?.get('runid') ?? '' }];
+  return address === null ? [] : [{ address, runId: fields?.get('runid') ?? '' }];
 }
 
 function readAddress(host: string, portText: string): HostAndPort | null {

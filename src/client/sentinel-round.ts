@@ -1,19 +1,20 @@
 /**
- * One round of queries to a Sentinel group: asks the sentinels in turn until one names a master that can be verified.
+ * One round of queries to a Sentinel group: chooses among the answers (sentinel-poll.ts), and verifies the master with ROLE.
  *
- * Rules, from Redis's guidelines for Sentinel clients and from faults of real clients: a sentinel that does not
- * answer in time is skipped; one that answers is asked first next time; the named server must confirm the role
- * of a master. An outdated answer is refused, and then all sentinels are asked, because they may have been set up anew.
+ * The greatest epoch wins, whatever the order of the answers. The round chooses when all sentinels have answered or failed, or a grace
+ * period after its start if a majority has answered (round-waits.ts). A discovery that follows the group skips that period, so that a
+ * dead sentinel does not delay a failover. An answer that comes too late still supersedes an older master.
  */
+import type { Timer, Timers } from '../base/platform/platform.js';
 import { textFromBytes } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
-import type { ConfirmedServers } from './confirmed-servers.js';
 import type { ClientConnection } from './connection.js';
+import { Deadline, TLS_TURNS } from './deadline.js';
 import type { Refusal, ResolvedMaster } from './discovery.js';
 import { ClientError } from './errors.js';
 import type { NewestConfiguration } from './newest-configuration.js';
-import type { ListedSentinel, SentinelList } from './sentinel-list.js';
-import type { SentinelAnswer, SentinelQuery } from './sentinel-query.js';
+import { GRACE_MS } from './round-waits.js';
+import { SentinelPoll, type Report, type SentinelPollContext } from './sentinel-poll.js';
 
 export type RoundOutcome =
   /** `connection` is null when the master is already watched and was not verified again. */
@@ -25,17 +26,14 @@ export type RoundOutcome =
   | { readonly kind: 'failed'; readonly refusals: readonly Refusal[] };
 
 /** The discovery's side of a round. */
-export interface SentinelRoundContext {
-  /** The name as bytes. */
-  readonly masterName: string;
-  readonly list: SentinelList;
+export interface SentinelRoundContext extends SentinelPollContext {
+  readonly timers: Timers;
+  /** The round fails if no sentinel has answered in this time. */
+  readonly timeoutMs: number;
+  /** Whether the discovery watches, and has had a master. */
+  readonly isFollowing: boolean;
   readonly newest: NewestConfiguration;
-  /** Null if any server may be contacted. */
-  readonly confirmed: ConfirmedServers | null;
-  queryOf(sentinel: ListedSentinel): SentinelQuery;
-  /** Translates an announced address to one that this client can reach. */
-  readonly toReachable: (announced: HostAndPort) => HostAndPort;
-  /** Called for each answer with a greater epoch than all before, before its master is verified. */
+  /** Called for each answer with a greater epoch than all before, before its master is verified, and also after the round. */
   onNewer(named: ResolvedMaster): void;
   /** Checks that a server is a master. The callback gets the connection, which is closed if there is an error. */
   check(
@@ -47,151 +45,125 @@ export interface SentinelRoundContext {
   hasMaster(): boolean;
 }
 
-interface Report {
-  readonly sentinel: ListedSentinel;
-  readonly answer: SentinelAnswer;
-}
-
 export class SentinelRound {
-  private readonly refusals: Refusal[] = [];
-  /**
-   * Masters that failed verification in this round. Each is checked and reported once, even if several sentinels name
-   * it.
-   */
-  private readonly failedChecks = new Set<string>();
-  private readonly unasked: ListedSentinel[];
-  private readonly addresses: HostAndPort[];
-  private readonly outdated: Report[] = [];
-  /** The answers of discovered sentinels that name an unknown server. */
-  private readonly unconfirmed: Report[] = [];
-  private hasConfirmedAnswer = false;
-  /** An answer that names the master in use, while the round still asks the other sentinels. */
-  private confirming: Report | null = null;
-  private check: ClientConnection | null = null;
-  private asked: SentinelQuery | null = null;
+  readonly poll: SentinelPoll;
+  /** The masters that failed verification, by address. Each is checked and reported once, even if several sentinels name it. */
+  private readonly failedChecks = new Map<string, Refusal>();
+  /** The verification under way, and the greatest epoch at its start. */
+  private check: { readonly epoch: number; readonly connection: ClientConnection } | null = null;
+  private timers: Timer[] = [];
+  private isGraceOver = false;
+  private isTimeoutOver = false;
   private ended = false;
 
   constructor(
     private readonly context: SentinelRoundContext,
     private readonly callback: (outcome: RoundOutcome) => void,
   ) {
-    this.unasked = [...context.list.inOrder()];
-    this.addresses = this.unasked.map(({ address }) => address);
+    this.poll = new SentinelPoll(
+      context,
+      (report) => this.consider(report),
+      () => this.advance(),
+    );
   }
 
   start(): void {
-    this.askNext();
+    const { timers, timeoutMs } = this.context;
+    this.timers = [
+      timers.after(Math.min(GRACE_MS, timeoutMs), () => {
+        this.isGraceOver = true;
+        this.advance();
+      }),
+      new Deadline(timers, timeoutMs, TLS_TURNS, () => {
+        this.isTimeoutOver = true;
+        this.advance();
+      }),
+    ];
+    this.poll.start();
   }
 
   /** Ends the round without calling back. */
   abort(): void {
     this.ended = true;
-    this.check?.close();
-    this.asked?.close();
-  }
-
-  private askNext(): void {
-    const sentinel = this.unasked.shift();
-    if (sentinel === undefined) {
-      if (this.hasConfirmedAnswer || this.unconfirmed.length === 0) this.weighOutdated();
-      else this.followUnconfirmed();
-      return;
-    }
-    this.asked = this.context.queryOf(sentinel);
-    this.asked.ask(this.context.masterName, (error, answer) => {
-      if (this.ended) return;
-      this.asked = null;
-      if (answer === null) this.refuse(sentinel, error ?? new ClientError('BAD_ANSWER', 'No answer'));
-      else this.consider({ sentinel, answer });
-    });
-  }
-
-  private refuse(sentinel: ListedSentinel, error: Error): void {
-    this.refusals.push({ source: sentinel.address, error });
-    this.askNext();
+    this.poll.close();
+    for (const timer of this.timers) timer.cancel();
+    this.cancelCheck();
   }
 
   private consider(report: Report): void {
     const { context } = this;
-    const { sentinel, answer } = report;
-    if (sentinel.isConfigured) context.confirmed?.add(answer.master);
-    if (context.confirmed?.has(answer.master) === false) {
-      this.unconfirmed.push(report);
-      const text = `Names ${formatAddress(answer.master)}, which no configured sentinel and no verified server has named`;
-      return this.refuse(sentinel, new ClientError('BAD_ANSWER', text));
-    }
-    this.hasConfirmedAnswer = true;
-    const objection = context.newest.objectionTo(report.answer);
-    if (objection !== null) {
-      this.outdated.push(report);
-      this.includePeersOf(report.answer);
-      this.refuse(report.sentinel, new ClientError('OLD_EPOCH', objection));
-      return;
-    }
-    const named = this.masterOf(report);
-    if (context.newest.accept(report.answer)) context.onNewer(named);
+    if (!context.newest.isNewer(report.answer)) return;
+    context.newest.accept(report.answer);
+    context.onNewer(this.masterOf(report));
+  }
+
+  private advance(): void {
+    const { context, poll } = this;
+    if (this.ended || this.check?.epoch === context.newest.epoch) return;
+    this.cancelCheck();
+    const { awaited, hasAnswer } = poll;
+    // A sentinel that let its last query time out is not awaited again.
+    const isComplete =
+      awaited.length === 0 ||
+      (hasAnswer
+        ? (context.isFollowing || this.isGraceOver) && awaited.every(({ isSilent }) => isSilent)
+        : this.isTimeoutOver);
+    if (isComplete && poll.reports.length === 0) poll.admitAgreeing();
     if (this.ended) return;
-    if (this.outdated.length > 0 && context.isVerified(named.address)) {
-      this.confirming = report;
-      this.askNext();
-      return;
-    }
+    const current = this.currentReports();
+    const outdated = poll.reports.filter(({ answer }) => context.newest.objectionTo(answer) !== null);
+    const isClear =
+      poll.hasMajority &&
+      (context.isFollowing || this.isGraceOver) &&
+      current.every(({ answer }) => sameAddress(answer.master, current[0].answer.master));
+    if (!isComplete && !isClear) return;
+    const best = current.find((report) => !this.hasFailed(report));
+    // The outdated sentinels may have been set up anew. Only all answers show whether they are a majority.
+    const confirms =
+      best !== undefined && outdated.length > 0 && context.isVerified(this.masterOf(best).address);
+    if (best !== undefined && !confirms) this.follow(best);
+    else if (isComplete) this.weighOutdated(outdated, best ?? null);
+    else if (outdated.length === 0 && (context.isFollowing || this.isTimeoutOver)) this.fail();
+  }
+
+  /** The answers with the greatest epoch. If an operator has made them differ, the master that most sentinels name is first. */
+  private currentReports(): Report[] {
+    const current = this.poll.reports.filter(
+      ({ answer }) => this.context.newest.objectionTo(answer) === null,
+    );
+    const votes = ({ answer }: Report): number =>
+      current.filter((other) => sameAddress(other.answer.master, answer.master)).length;
+    return current.toSorted((a, b) => votes(b) - votes(a));
+  }
+
+  private follow(report: Report): void {
+    const { newest } = this.context;
+    newest.accept(report.answer);
     this.prefer(report);
-    this.verify(
-      named,
-      () => context.newest.stopWaiting(),
-      () => this.askNext(),
-    );
+    this.verify(report, () => newest.stopWaiting());
   }
 
-  /** No sentinel names a known server, so the configured ones are gone and the group has moved. Most of the others must agree. */
-  private followUnconfirmed(): void {
-    const { unconfirmed } = this;
-    const agreed = unconfirmed.find(
-      ({ answer }) =>
-        2 * unconfirmed.filter((other) => sameAddress(other.answer.master, answer.master)).length >
-        unconfirmed.length,
-    );
-    if (agreed === undefined) return this.weighOutdated();
-    this.context.confirmed?.add(agreed.answer.master);
-    this.consider(agreed);
-  }
-
-  /** Sentinels that are set up anew may have other addresses. They are listed only when their configuration is accepted. */
-  private includePeersOf({ others }: SentinelAnswer): void {
-    for (const other of others) {
-      const address = this.context.toReachable(other.address);
-      if (this.addresses.some((known) => sameAddress(known, address))) continue;
-      this.addresses.push(address);
-      this.unasked.unshift({ address, isConfigured: false, runId: other.runId });
-    }
-  }
-
-  /** All sentinels have been asked. */
-  private weighOutdated(): void {
-    const { context, confirming } = this;
+  /** @param confirming an answer that names the master in use */
+  private weighOutdated(outdated: readonly Report[], confirming: Report | null): void {
+    const { context } = this;
     const { newest } = context;
-    const majority = newest.findMajority(this.outdated, {
+    if (confirming !== null) newest.accept(confirming.answer);
+    const majority = newest.findMajority(outdated, {
       listedCount: context.list.inOrder().length,
       hasMaster: context.hasMaster(),
       isConfirmed: confirming !== null,
     });
-    const fail = (): void => this.end({ kind: 'failed', refusals: this.refusals });
-    const keepMaster = (): void => {
-      if (confirming === null) fail();
-      else this.verify(this.masterOf(confirming), () => undefined, fail);
-    };
-    if (majority?.isAccepted === true) {
-      const restart = (): void => {
+    if (majority?.isAccepted === true && !this.hasFailed(majority.reports[0])) {
+      this.verify(majority.reports[0], () => {
         newest.restartWith(majority.reports.map(({ answer }) => answer));
         this.prefer(majority.reports[0]);
-      };
-      this.verify(this.masterOf(majority.reports[0]), restart, keepMaster);
-      return;
+      });
+    } else if (confirming === null) {
+      this.fail();
+    } else {
+      if (majority === null) this.prefer(confirming);
+      this.verify(confirming, () => undefined);
     }
-    // While a majority has to last, its sentinel stays the first one, so that each round asks all.
-    if (majority === null && confirming !== null) this.prefer(confirming);
-    keepMaster();
   }
 
   private prefer({ sentinel, answer }: Report): void {
@@ -211,28 +183,48 @@ export class SentinelRound {
     };
   }
 
-  /** Ends the round if the server is a master. @param beforeEnd called in that case @param otherwise called if it is not */
-  private verify(named: ResolvedMaster, beforeEnd: () => void, otherwise: () => void): void {
+  private hasFailed(report: Report): boolean {
+    return this.failedChecks.has(formatAddress(this.masterOf(report).address));
+  }
+
+  /** Ends the round if the server is a master. @param beforeEnd called in that case */
+  private verify(report: Report, beforeEnd: () => void): void {
     const { context } = this;
+    const named = this.masterOf(report);
     const succeed = (connection: ClientConnection | null): void => {
       beforeEnd();
       this.end({ kind: 'verified', master: named, connection });
     };
     if (context.isVerified(named.address)) return succeed(null);
-    const key = formatAddress(named.address);
-    if (this.failedChecks.has(key)) return otherwise();
-    this.check = context.check(named.address, (error, connection) => {
-      if (this.ended) return;
+    const { epoch } = context.newest;
+    const connection = context.check(named.address, (error) => {
+      if (this.check?.connection !== connection) return;
+      // The late answer of an earlier round may have superseded this master.
+      if (epoch !== context.newest.epoch) return this.advance();
       this.check = null;
       if (error === null) return succeed(connection);
-      this.failedChecks.add(key);
-      this.refusals.push({ source: named.address, error });
-      otherwise();
+      this.failedChecks.set(formatAddress(named.address), { source: named.address, error });
+      this.advance();
     });
+    this.check = { epoch, connection };
+  }
+
+  private cancelCheck(): void {
+    const { check } = this;
+    this.check = null;
+    check?.connection.close();
+  }
+
+  private fail(): void {
+    const refusals = this.poll.refusals((answer) => {
+      const objection = this.context.newest.objectionTo(answer);
+      return objection === null ? null : new ClientError('OLD_EPOCH', objection);
+    });
+    this.end({ kind: 'failed', refusals: [...refusals, ...this.failedChecks.values()] });
   }
 
   private end(outcome: RoundOutcome): void {
-    this.ended = true;
+    this.abort();
     this.callback(outcome);
   }
 }

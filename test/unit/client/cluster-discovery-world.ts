@@ -21,6 +21,7 @@ export interface Layout {
 export class ScriptedNode extends ScriptedServer {
   /** The node's own view; null when it has the common one. */
   layout: Layout | null = null;
+  suspects: readonly NodeName[] = [];
   forbidsSubscriptions = false;
 
   constructor(scene: ClusterDiscoveryWorld, process: VirtualProcess) {
@@ -78,7 +79,8 @@ export class ClusterDiscoveryWorld extends DiscoveryWorld<
       .map(({ name, address }) => {
         const where = this.announced?.(name) ?? formatAddress(address);
         const role = slots[name] === undefined ? 'slave' : 'master';
-        const flags = name === asked.name ? `myself,${role}` : role;
+        const flags =
+          name === asked.name ? `myself,${role}` : asked.suspects.includes(name) ? `${role},fail?` : role;
         const master = role === 'master' ? '-' : idOf('a');
         return `${idOf(name)} ${where}@16379 ${flags} ${master} 0 0 ${epochs[name]} connected ${slots[name] ?? ''}\n`;
       })

@@ -17,6 +17,9 @@ export class ScriptedSentinel {
   master: HostAndPort | null;
   configEpoch: number | string = 0;
   others: ScriptedSentinel[] = [];
+  /** Whether it reports the others as down. */
+  isCutOff = false;
+  replicas: ScriptedServer[] = [];
   runId: string;
   /** The address that the sentinel announces to others. */
   announced: HostAndPort;
@@ -81,6 +84,12 @@ export class ScriptedSentinel {
     if (!isKnown) return '-ERR No such master with that name\r\n';
     if (subcommand === 'MASTER')
       return bulks('name', this.masterName, 'config-epoch', String(this.configEpoch));
+    if (subcommand === 'REPLICAS') {
+      const replicas = this.replicas.map(({ address }) =>
+        bulks('ip', address.host, 'port', String(address.port)),
+      );
+      return `*${replicas.length}\r\n${replicas.join('')}`;
+    }
     if (subcommand === 'SENTINELS') {
       const others = this.others.map(({ announced, runId }) =>
         bulks(
@@ -93,7 +102,7 @@ export class ScriptedSentinel {
           'runid',
           runId,
           'flags',
-          'sentinel',
+          this.isCutOff ? 's_down,sentinel' : 'sentinel',
         ),
       );
       return `*${others.length}\r\n${others.join('')}`;

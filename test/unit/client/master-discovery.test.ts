@@ -5,7 +5,7 @@ import { ReplyError } from '../../../src/client/reply.js';
 import { MasterDiscoveryWorld, ScriptedSentinel } from './master-discovery-world.js';
 
 describe('finding the master', () => {
-  test('the first sentinel that answers names the master, and the server confirms its role', () => {
+  test('the sentinels name the master, and the server confirms its role', () => {
     const scene = new MasterDiscoveryWorld();
     const discovery = scene.started();
     expect(scene.told).toEqual(['master server-a']);
@@ -17,15 +17,15 @@ describe('finding the master', () => {
       source: scene.sentinels[0]!.address,
     });
     expect(scene.a.program.received).toContain('ROLE');
-    expect(scene.sentinels[1]!.program.received).not.toContain('SENTINEL MASTER mymaster');
+    expect(scene.sentinels[1]!.program.received).toContain('SENTINEL MASTER mymaster');
     discovery.stop();
   });
 
-  test('a sentinel that hangs is skipped after its timeout, and asked last in later rounds', () => {
+  test('a sentinel that hangs is skipped after the grace period, and loses its place in the list', () => {
     const scene = new MasterDiscoveryWorld();
     const [hanging, second] = scene.sentinels;
     hanging!.process.pause();
-    const discovery = scene.started({ sentinelTimeoutMs: 300 }, 290);
+    const discovery = scene.started({ sentinelTimeoutMs: 300 }, 240);
     expect(scene.told).toEqual([]);
     scene.advance(20);
     expect(scene.told).toEqual(['master server-a']);
@@ -418,7 +418,7 @@ describe('the sentinels', () => {
     const scene = new MasterDiscoveryWorld();
     const [first, second, third] = scene.sentinels;
     const nobody = { host: '10.9.9.9', port: 1 };
-    const discovery = scene.started({ sentinels: [first!.address, nobody], pollIntervalMs: 300 });
+    const discovery = scene.started({ sentinels: [first!.address, nobody], pollIntervalMs: 300 }, 280);
     expect(discovery.sentinels).toEqual([first!.address, nobody, second!.address, third!.address]);
     first!.others = [third!];
     scene.advance(400);

@@ -6,7 +6,7 @@
  * cluster has no id, so the map stays with the first one that has shown it a slot, and knows it by the ids of its nodes.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
-import type { NodeView } from '../../../client/cluster-nodes.js';
+import { isSuspected, reachesMajority, type NodeView } from '../../../client/cluster-nodes.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
 import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js';
@@ -26,6 +26,8 @@ const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
 /** A view that lacks most of the known nodes counts only when no better one has come for this long. */
 const SHRINKING_MS = 3000;
+/** A new proxy waits this long for the view of a majority before it follows a node that may be cut off. */
+const MINORITY_WAIT_MS = 1500;
 /** The nodes of a new cluster may have slots before they know each other. */
 const MEETING_MS = 5000;
 
@@ -63,6 +65,7 @@ export class ShardMap {
   private claims = new SlotMap();
   private answeredAtMs = 0;
   private lastAnswer = '';
+  private minoritySinceMs: number | null = null;
   private readonly poll: NodePoll;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
   private timer: Timer | null = null;
@@ -313,6 +316,7 @@ export class ShardMap {
       if (!this.isLoginExclusive) this.onOtherCluster(source, myself, members);
       return;
     }
+    if (this.awaitsMajority(source, members)) return;
     // The epochs of replaced nodes must not outrank the claims of their successors.
     if (this.isLoginExclusive && !this.hasMostNodes(members)) this.claims = new SlotMap();
     this.strangers.delete(formatAddress(source));
@@ -343,6 +347,17 @@ export class ShardMap {
       own.migrating = myself.migrating;
     }
     this.review(hasChanged);
+  }
+
+  /** The first view may come from the stale side of a partition. Then the nodes that it suspects are asked. */
+  private awaitsMajority(source: HostAndPort, views: readonly NodeView[]): boolean {
+    // The shards of `vedette serve` need no majority of the masters, and a stale one does not serve.
+    if (this.version > 0 || this.isLoginExclusive || reachesMajority(views)) return false;
+    if (this.nowMs - (this.minoritySinceMs ??= this.nowMs) >= MINORITY_WAIT_MS) return false;
+    this.problem = `${formatAddress(source)} does not reach most masters.`;
+    this.noteNodes(source, views);
+    for (const { view, address } of this.nodes.values()) if (isSuspected(view)) this.poll.ask(address);
+    return true;
   }
 
   /** One known id proves nothing, because a node keeps its id when it is removed and joins another cluster. */
