@@ -43,7 +43,7 @@ export interface ProxyBasics {
   readonly shutdownTimeoutMs?: number;
   /** Refuse clients of other machines while the server needs no password. Default: true. */
   readonly protectedMode?: boolean;
-  /** Close a subscriber that may have missed messages also if the servers are not durable. Default: false. */
+  /** Close a subscriber that may have missed messages also if the servers are not durable. Default: true. */
   readonly closeSubscribers?: boolean;
 }
 
@@ -89,7 +89,7 @@ export const DEFAULTS = {
   maxClients: 10_000,
   shutdownTimeoutMs: 10_000,
   protectedMode: true as boolean,
-  closeSubscribers: false as boolean,
+  closeSubscribers: true as boolean,
 } satisfies Partial<ProxyBasics>;
 
 export type CompleteSettings = ProxySettings & typeof DEFAULTS;

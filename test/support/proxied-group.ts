@@ -15,10 +15,10 @@ export class ProxiedGroup {
   readonly logLines: string[] = [];
   private clientCount = 0;
 
-  constructor(overrides: Partial<ProxySettings> = {}) {
+  constructor(overrides: Partial<ProxySettings> = {}, lines: readonly string[] = []) {
     const { world } = this;
-    world.startServer(MASTER, null, []);
-    world.startServer(REPLICA, MASTER, []);
+    world.startServer(MASTER, null, lines);
+    world.startServer(REPLICA, MASTER, lines);
     world.startSentinel('sentinel-1', { quorum: 1, downAfterMs: 300 });
     world.untilReady(1, 0);
     const platform = world.virtualWorld.createProcess('proxy');

@@ -109,10 +109,10 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     .addOption(
       new Option(
         '--close-subscribers <yes|no>',
-        'disconnect a subscriber that may have missed messages, even if the servers are not durable',
+        'disconnect a subscriber that may have missed messages; durable servers ignore no',
       )
         .choices(['yes', 'no'])
-        .default('no'),
+        .default('yes'),
     )
     .addOption(
       new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),

@@ -10,6 +10,7 @@ import type { Connection } from '../../base/platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
+import { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { Leg } from '../links/leg.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
 import { MessagePlace } from '../messages/message-place.js';
@@ -71,6 +72,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       replies,
       peer,
       refusals,
+      writes: new AcknowledgedWrites(),
       lane: null,
     };
     this.upstream = new Upstream(this.conversation, this);

@@ -1,6 +1,6 @@
 /**
- * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
- * make the state of the connection again. A step that has nothing to do takes no time.
+ * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, verify
+ * that the server has the client's writes, and make the state of the connection again. A step that has nothing to do takes no time.
  */
 import { PROXY_PING } from '../../base/resp/observers.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
@@ -28,6 +28,8 @@ export interface SetupOwner {
   settle(session: SessionReport | null): void;
   onMismatch(detail: string): void;
   onReady(): void;
+  /** Ends an event that does not come from the link. */
+  onProgress(): void;
   /** Ends the link. @param next the server for the next one; null if the route may choose */
   retryAt(next: WatchedServer | null, reason: string): void;
   refuseClient(reply: Buffer): void;
@@ -60,7 +62,7 @@ export class LinkSetup {
     const recover = (): void =>
       this.step(
         () => this.recover(),
-        () => this.restore(),
+        () => this.verifyWrites(),
       );
     if (this.session.question === null) return this.step(() => this.logIn(), recover);
     // The question goes with the login, which saves a round trip. A refused login ends the link before the answer is read.
@@ -85,9 +87,30 @@ export class LinkSetup {
     this.ask(question, (reply) => {
       const report = session.readOutcome(link, reply);
       if (report !== null && 'mismatch' in report) return owner.onMismatch(report.mismatch);
+      if (report?.writes === 'lost')
+        return owner.abandon(`${link.server.name} lacks writes that it got replies for`);
+      if (report?.writes === 'kept') this.conversation.writes.moveTo(link);
       owner.settle(report);
       if (report !== null && !link.isClosed) this.forgetting = session.release(report);
     });
+  }
+
+  private verifyWrites(): void {
+    const { link } = this;
+    const { writes, lane } = this.conversation;
+    if (lane?.hasNoSlots === true) writes.forget();
+    let isWaiting = false;
+    writes.verifyAt(link, (hasWrites) => {
+      if (link.isClosed) return;
+      if (hasWrites) {
+        writes.follow(link);
+        this.restore();
+      } else {
+        this.owner.abandon(`${link.server.name} may lack writes that it got replies for`);
+      }
+      if (isWaiting) this.owner.onProgress();
+    });
+    isWaiting = true;
   }
 
   private restore(): void {

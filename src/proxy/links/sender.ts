@@ -29,6 +29,7 @@ import type { ReplyHandler } from './link-writer.js';
 import { mustGuard, rewritten } from './rewriting.js';
 import type { ServerLink } from './server-link.js';
 import { askForStreamEnds } from './stream-end-query.js';
+import { UnrecordedWrites } from './unrecorded-writes.js';
 
 const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
@@ -50,6 +51,9 @@ export interface SenderEvents {
 export class Sender {
   /** The state at the server after the commands that were sent. */
   isInTransaction = false;
+  readonly unrecordedWrites = new UnrecordedWrites();
+  /** The transaction has a write that no session will count. */
+  private queuesWrite = false;
   /** The number of the first write since the client's last WAIT, or of an earlier one; -1 before the first. */
   private firstWrite = -1;
   /** The XREAD for which this link has asked. */
@@ -116,6 +120,7 @@ export class Sender {
     const { transaction, isWatching } = this.conversation.state;
     this.isInTransaction = transaction !== null;
     this.queuesSubscription = transaction?.commands.some(({ kind }) => kind === Kind.Subscription) === true;
+    this.queuesWrite = transaction !== null && transaction.effect !== Effect.None;
     if (transaction?.hasFailed === true) this.abort = 'failed';
     else if (transaction?.isKept === false) this.abort = 'not kept';
     else this.abort = isWatching ? 'watch lost' : null;
@@ -202,13 +207,22 @@ export class Sender {
     for (; number < queue.tail; number++) {
       const kind = queue.kindOf(number);
       if (kind > lastPlainKind || (hasSettled && queue.settled.has(number))) break;
-      if (kind !== Kind.Read) this.noteWrite(number);
+      if (kind !== Kind.Read) this.noteWrite(number, kind);
     }
     return number;
   }
 
-  private noteWrite(number: number): void {
+  private noteWrite(number: number, kind: Kind): void {
     if (this.firstWrite <= this.conversation.state.lastWait) this.firstWrite = number;
+    // At a stock server an unknown command may be the write of a module.
+    if (
+      this.session.isAttached ||
+      kind === Kind.Publish ||
+      (kind === Kind.Other && this.link.server.isVedette)
+    )
+      return;
+    if (this.isInTransaction) this.queuesWrite = true;
+    else this.unrecordedWrites.noteSent(number);
   }
 
   /** Returns false if no further command can be sent now. */
@@ -277,7 +291,7 @@ export class Sender {
     }
     if (kind === Kind.Scan && this.movesToServerOfCursor()) return false;
     if (!session.admits(link, kind, this.isInTransaction)) return false;
-    if (effectOf(kind) !== Effect.None) this.noteWrite(queue.sent);
+    if (effectOf(kind) !== Effect.None) this.noteWrite(queue.sent, kind);
     if (kind === Kind.Subscription && !this.isInTransaction) listen(conversation, link);
     if (kind === Kind.Login) this.wantsId = link.clientId === null;
     let replacement: Buffer | null;
@@ -321,7 +335,9 @@ export class Sender {
     const ends = kind === Kind.Reset || (isInTransaction && (kind === Kind.Exec || kind === Kind.Discard));
     if (kind === Kind.Subscription && isInTransaction) this.queuesSubscription = true;
     if (kind === Kind.Multi) this.isInTransaction = true;
-    if (ends) this.isInTransaction = this.queuesSubscription = false;
+    if (kind === Kind.Exec && this.queuesWrite && abort === null && !this.session.isAttached)
+      this.unrecordedWrites.noteSent(this.conversation.queue.sent);
+    if (ends) this.isInTransaction = this.queuesSubscription = this.queuesWrite = false;
     if (ends || (kind === Kind.Unwatch && !isInTransaction)) this.abort = null;
     if (kind !== Kind.Exec || !isInTransaction || abort === null) return null;
     this.aborted.set(this.conversation.queue.sent, abort);

@@ -71,7 +71,7 @@ export class Upstream implements LegOwner, SetupOwner {
   private readonly patience: Patience;
   private readonly unsentWrites: UnsentWrites;
   private readonly maySend = (): boolean => this.usableLeg !== null;
-  /** An idle client that has written asks for its session, so that a loss of its writes is noticed. */
+  /** An idle client that has written gets a link, so that a loss of its writes is noticed. */
   private readonly returnIdle = (): void => {
     if (this.state.phase === 'unlinked') this.connect();
   };
@@ -116,7 +116,8 @@ export class Upstream implements LegOwner, SetupOwner {
 
   /** Sends what can be sent, and takes the next step towards a usable link. */
   advance(): void {
-    const { queue, replies } = this.conversation;
+    const { queue, replies, writes } = this.conversation;
+    this.noteAcknowledged();
     if (this.stranded !== null && this.mustDrop(this.stranded)) return this.owner.close();
     if (this.owner.hasEnded && !queue.isEmpty) this.state.leg?.link.announceEnd();
     if ((queue.sent < queue.tail || queue.hasSettled) && !this.unsentWrites.holds(this.owner))
@@ -130,6 +131,7 @@ export class Upstream implements LegOwner, SetupOwner {
       return;
     }
     if (this.state.phase === 'tunnel') return this.state.leg.link.writer.flush();
+    if (this.state.leg?.isDrained === true && this.state.phase !== 'preparing') writes.askForOffset();
     if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled(Infinity);
     if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
     const { phase } = this.state;
@@ -144,6 +146,7 @@ export class Upstream implements LegOwner, SetupOwner {
   tick(): void {
     const { state } = this;
     state.leg?.link.trim();
+    this.conversation.writes.tick();
     if (state.leg?.isOrphaned === true) this.lose('it has restarted');
     else if (state.phase === 'preparing') state.leg.watch.tick('setup');
     else if (state.phase === 'inquiring') state.inquiry.advance();
@@ -192,6 +195,7 @@ export class Upstream implements LegOwner, SetupOwner {
 
   close(): void {
     const { leg } = this.state;
+    this.noteAcknowledged();
     if (leg !== null) this.session.end(leg.link);
     leg?.link.close();
     this.unsentWrites.remove(this.owner);
@@ -252,6 +256,7 @@ export class Upstream implements LegOwner, SetupOwner {
       return this.abandon(`its MONITOR would miss commands. ${link.server.name}: ${reason}`);
     if (peer.hasUnknownTrackers)
       return this.abandon('the trackers that redirect to it do not use this proxy');
+    this.noteAcknowledged();
     replies.output.flush();
     replies.restartCommand();
     if (phase !== 'preparing') this.lost = leg.remains(cause, this.suspectEnd);
@@ -373,7 +378,18 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   private awaitReturn(): void {
-    if (this.session.hasWrites) this.conversation.context.idleReturns.add(this.returnIdle);
+    const { context, route, writes, lane } = this.conversation;
+    const master = lane?.hasNoSlots === true ? null : route.choose();
+    if (this.session.hasWrites || (master !== null && writes.areInDoubtAt(master)))
+      context.idleReturns.add(this.returnIdle);
+  }
+
+  private noteAcknowledged(): void {
+    const { leg } = this.state;
+    if (leg === null) return;
+    const { queue, route, writes } = this.conversation;
+    const hasUnrecorded = leg.sender.unrecordedWrites.takeAnswered(queue.head);
+    if ((this.session.takeNewWrites() || hasUnrecorded) && !route.isReadOnly) writes.note(leg.link);
   }
 
   /** A client that has all its replies probably sends its next command soon, and a confirmation with it costs no write. */

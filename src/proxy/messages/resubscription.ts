@@ -3,6 +3,7 @@ import type { ProxyContext } from '../context.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import type { ServerLink } from '../links/server-link.js';
 import type { Conversation } from '../state/conversation.js';
+import { INVALIDATION_CHANNEL } from '../state/tracking.js';
 
 const GAP = 'NOMESSAGES ';
 
@@ -38,7 +39,11 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
   if (!isSubscribed) return;
   const refuse = (cause: string): void => setup.abandon(missedMessages(cause));
   const refuseGap = (): void => refuse('its last server has kept none for it');
-  if (!resumes && closesAtGap(context, isDurable)) return refuseGap();
+  // A receiver of invalidations is told to drop its cache, which covers the gap.
+  const { subscribe, psubscribe, ssubscribe } = subscriptions;
+  const onlyInvalidates =
+    subscribe.size + psubscribe.size + ssubscribe.size === 1 && subscribe.has(INVALIDATION_CHANNEL);
+  if (!resumes && (onlyInvalidates ? isDurable : closesAtGap(context, isDurable))) return refuseGap();
   // The server may have become durable since the proxy has asked. It then names a place before it confirms a subscription.
   const checkMode = (): void => {
     if (!resumes && place?.isKnown === true) refuseGap();

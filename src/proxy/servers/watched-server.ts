@@ -15,6 +15,7 @@ import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
 import { readRole, type RoleReport } from '../../client/role-report.js';
+import { TermHistory } from './term-history.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** After this time the connection is made again, because TCP may need minutes to notice that a path works again. */
@@ -43,6 +44,7 @@ const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING',
 export interface Term {
   readonly role: RoleReport['role'];
   readonly cursorTag: number;
+  readonly history: TermHistory;
 }
 
 export interface ServerWatcher {
@@ -60,7 +62,9 @@ export interface ServerWatcher {
 export class WatchedServer {
   /** The last report on the present connection; null while the server cannot be used. */
   report: RoleReport | null = null;
-  term: Term = { role: 'replica', cursorTag: 0 };
+  term: Term = { role: 'replica', cursorTag: 0, history: new TermHistory() };
+  /** Counts the checks that have begun. */
+  checkCount = 0;
   /** Why there is no report. */
   problem = 'it has not answered yet';
 
@@ -89,6 +93,8 @@ export class WatchedServer {
   /** When the check in progress began; null if there is none. */
   private askedAtMs: number | null = null;
   private lastCheckMs = 0;
+  /** The `INFO replication` of the check in progress. */
+  private replication: InfoFields | null = null;
   private isReplaced = false;
   /** A group may have a thousand proxies, which must not keep trying its former master. */
   private hasToldSuccessor = false;
@@ -239,8 +245,14 @@ export class WatchedServer {
     this.waitingForThisCheck = this.waitingForNextCheck;
     this.waitingForNextCheck = [];
     const connection = (this.connection ??= this.connect());
-    if (!this.isPrepared) this.prepare(connection);
-    else if (this.report?.role === 'replica') this.loadNewScripts(connection);
+    this.checkCount++;
+    this.replication = null;
+    if (!this.isPrepared) {
+      this.prepare(connection);
+    } else {
+      if (this.report?.role === 'replica') this.loadNewScripts(connection);
+      this.askForHistory(connection);
+    }
     this.watchPath(connection);
     connection.ask(['ROLE'], (error, reply) => {
       if (error === null || error instanceof ReplyError) this.endPathWatch();
@@ -251,6 +263,16 @@ export class WatchedServer {
       else if (reply instanceof ReplyError) this.problem = reply.message;
       this.endCheck();
       this.reconnectIfDoubted(askedAtMs);
+    });
+  }
+
+  /** A durable master needs no proof of its writes, and a server without a run id has refused INFO. */
+  private askForHistory(connection: ClientConnection): void {
+    if (this.isDurable || this.runId === null) return;
+    connection.ask(['INFO', 'replication'], (error, reply) => {
+      if (error !== null || typeof reply !== 'string') return;
+      this.replication = infoFields(reply);
+      this.noteMode(this.replication);
     });
   }
 
@@ -314,7 +336,11 @@ export class WatchedServer {
     // These are sent before the kind of the server is known. They are all scripts, unless an application makes one for each call.
     const firstSources = scripts.pinnable(sources);
     this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
-      this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
+      this.noteDenial(
+        'INFO',
+        reply,
+        'A restart of the server goes unnoticed, and a failover disconnects all clients that have written.',
+      );
       const fields = infoFields(reply);
       this.isVedette = fields.has('vedette_version');
       this.evictsLoadedScripts = this.isVedette && !PINNING_RELEASE.test(fields.get('vedette_version') ?? '');
@@ -329,7 +355,10 @@ export class WatchedServer {
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
-    this.askToPrepare(connection, ['INFO', 'replication'], (reply) => this.noteMode(infoFields(reply)));
+    this.askToPrepare(connection, ['INFO', 'replication'], (reply) => {
+      this.replication = infoFields(reply);
+      this.noteMode(this.replication);
+    });
     this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
@@ -377,12 +406,18 @@ export class WatchedServer {
   }
 
   private accept(report: RoleReport, askedAtMs: number): void {
+    const { replication, checkCount } = this;
     if (report.role !== this.lastRole) {
+      // A Vedette server may have rewound its history since.
+      if (this.lastRole === 'master' && replication !== null && !this.isVedette)
+        this.term.history.noteEnd(checkCount, replication);
       this.term = {
         role: report.role,
         cursorTag: cursorTagFrom(this.context.platform.hash.sha1(this.runId ?? this.name)),
+        history: new TermHistory(),
       };
     }
+    if (replication !== null) this.term.history.note(checkCount, replication);
     this.lastRole = report.role;
     this.report = report;
     this.watcher.onReport(this, report, askedAtMs);

@@ -26,6 +26,9 @@ const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
 const ZERO = 48;
 const CR = 13;
 
+/** A master that has a write of a session has the client's earlier writes too. */
+type WritesVerdict = 'kept' | 'lost' | 'unknown';
+
 interface OpenedSession {
   readonly token: string;
   readonly term: Term;
@@ -46,6 +49,7 @@ export class ProxySession {
   private readsEnd = 0;
   /** The commands that the master has reported as changes of its dataset. */
   private writes = 0;
+  private hasNewWrites = false;
 
   constructor(private readonly conversation: Conversation) {}
 
@@ -112,7 +116,15 @@ export class ProxySession {
   noteWrites(bytes: Buffer, start: number, end: number): void {
     let count = 0;
     for (let at = start + 1; at < end && bytes[at] !== CR; at++) count = count * 10 + bytes[at] - ZERO;
+    this.hasNewWrites ||= count > this.writes;
     this.writes = count;
+  }
+
+  /** Whether the master has reported further writes since the last call. */
+  takeNewWrites(): boolean {
+    const { hasNewWrites } = this;
+    this.hasNewWrites = false;
+    return hasNewWrites;
   }
 
   mayOpen({ term }: ServerLink): boolean {
@@ -161,7 +173,10 @@ export class ProxySession {
   }
 
   /** Reads the answer to {@link question}. */
-  readOutcome(link: ServerLink, reply: Buffer): SessionReport | Mismatch | null {
+  readOutcome(
+    link: ServerLink,
+    reply: Buffer,
+  ): (SessionReport & { readonly writes: WritesVerdict }) | Mismatch | null {
     const { opened, sentEnd } = this;
     const { state } = this.conversation;
     if (opened === null) return null;
@@ -169,10 +184,12 @@ export class ProxySession {
     const matched =
       outcome === null ? { executedEnd: null, replies: [] } : matchOutcome(opened.sequence, outcome);
     if ('mismatch' in matched) return matched;
-    if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
+    const isLost = outcome !== null && outcome.writes < this.writes;
+    if (isLost) this.reportLoss(link, this.writes - outcome.writes);
     else if (outcome !== null && state.doubtedTerm === opened.term) state.doubtedTerm = null;
-    this.writes = 0;
+    this.writes = outcome?.writes ?? 0;
     return {
+      writes: isLost ? 'lost' : this.writes > 0 ? 'kept' : 'unknown',
       term: opened.term,
       sentEnd,
       marksRefusals: isSecondVersion(opened.token),

@@ -1,6 +1,7 @@
 /** The parts of a client that outlive its links. They know nothing of links, and each link works on them. */
 import type { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { Route } from '../servers/route.js';
 import type { ClientReplies } from './client-replies.js';
 import type { CommandQueue } from './command-queue.js';
@@ -17,6 +18,8 @@ export interface LaneHooks {
   isForcedUnsubscription(reply: Buffer): boolean;
   /** Whether the client goes on although the server has ended the link for this reason. */
   outlasts(purpose: string): boolean;
+  /** Whether the shard has given all its slots away, and the client's writes with them. */
+  readonly hasNoSlots: boolean;
 }
 
 export interface Conversation {
@@ -31,6 +34,7 @@ export interface Conversation {
   readonly replies: ClientReplies;
   readonly peer: TrackingPeer;
   readonly refusals: RefusalJudge;
+  readonly writes: AcknowledgedWrites;
   /** Null before a group. */
   readonly lane: LaneHooks | null;
 }

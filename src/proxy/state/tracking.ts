@@ -7,9 +7,11 @@ import { encodeReply } from '../own-replies.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { ConnectionState } from './connection-state.js';
 
-const CHANNEL = '__redis__:invalidate';
+export const INVALIDATION_CHANNEL = '__redis__:invalidate';
 const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
-const FLUSH_MESSAGE = encodeReply(`*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n$-1`);
+const FLUSH_MESSAGE = encodeReply(
+  `*3\r\n$7\r\nmessage\r\n$${INVALIDATION_CHANNEL.length}\r\n${INVALIDATION_CHANNEL}\r\n$-1`,
+);
 
 export interface Tracking {
   /** The commands that have switched it on. Each may add prefixes. */
@@ -57,7 +59,11 @@ export class TrackingPeer {
 
   /** Whether the client seems to get the invalidations of trackers elsewhere. They know it by an id that ends with its link. */
   get hasUnknownTrackers(): boolean {
-    return this.toldId !== null && !this.hasHadTrackers && this.state.subscriptions.subscribe.has(CHANNEL);
+    return (
+      this.toldId !== null &&
+      !this.hasHadTrackers &&
+      this.state.subscriptions.subscribe.has(INVALIDATION_CHANNEL)
+    );
   }
 
   noteToldId(id: number): void {

@@ -4,6 +4,7 @@ import { SharedLinks } from '../../../src/engine/server/clients/shared-links.js'
 import type { Server } from '../../../src/engine/server/server.js';
 import { Recorder } from '../../../src/instance/sessions/recorder.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
+import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
 import { MASTER, type Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { PROXY } from '../../simulator/plan/server-names.js';
@@ -25,7 +26,13 @@ const REPLIES_LOST = [
   at(700, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
 ];
 
-/** The same, and the last writes are only milliseconds old: no later mark covers them. */
+/** The master dies with writes that have reached no replica. */
+const WRITES_LOST = [
+  at(500, 600, { kind: 'one-way', from: ['server-1'], to: ['server-2', 'server-3'] }),
+  at(1000, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
+];
+
+/** The replies are lost, and the last writes are only milliseconds old: no later mark covers them. */
 const REPLIES_JUST_LOST = [
   at(700, 400, { kind: 'one-way', from: ['server-1'], to: [PROXY] }),
   at(720, 2000, { kind: 'power-loss', target: 'server-1', torn: false }),
@@ -46,6 +53,21 @@ interface RecorderInside {
 }
 
 testMutations([
+  {
+    name: 'the proxy keeps a client whose acknowledged writes the next master lacks',
+    apply: () =>
+      patch(
+        ProxySession,
+        'readOutcome',
+        (original) =>
+          function (this: ProxySession, link, reply) {
+            const report = original.call(this, link, reply);
+            return report === null || 'mismatch' in report ? report : { ...report, writes: 'kept' };
+          },
+      ),
+    plan: (seed) => ({ ...sentinelScenario(seed, WRITES_LOST, { downAfterMs: 300 }), proxyClients: 3 }),
+    rules: ['hidden-loss'],
+  },
   {
     name: 'SESSION RESUME leaves the old connection open',
     apply: () =>

@@ -5,7 +5,8 @@
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
  *   Only commands that overlap an excused loss of writes are exempt (run/loss-windows.ts).
- * - The proxy disconnects no client, except subscribers (each-message-once.ts).
+ * - The proxy disconnects only subscribers (each-message-once.ts), and writers that may have lost a write (workload/proxy-closings.ts).
+ * - In front of servers that are not durable, no connection sees its own write undone, unless keys move between shards.
  * - A client above a shrunk limit may get the errors of that limit, but no false reply.
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
@@ -35,6 +36,11 @@ export function checkEachCommandOnce(scene: Scene): void {
     const commands = answered.get(command.key) ?? [];
     answered.set(command.key, commands);
     commands.push(command);
+  });
+  scene.on('undone', (problem) => {
+    const { plan } = scene;
+    const keysMove = plan.faults.some(({ kind }) => kind === 'slot-move' || kind === 'whole-slot-move');
+    if ((plan.durability?.acknowledgements ?? 0) === 0 && !keysMove) scene.violate('hidden-loss', problem);
   });
   scene.on('ending', look);
   scene.on('fault', () => scene.world.members.forEach(look));

@@ -4,7 +4,7 @@
  * - With durable servers a connection gets each message once and in order whose PUBLISH or SPUBLISH was sent after
  *   its confirmations, and was answered. So it gets the events of answered writes, and the expiry of their keys. A connection that
  *   ends may lack its last messages, but none before those that it has got. Only messages that overlap an excused loss of writes are exempt.
- * - The proxy closes a subscriber only before durable servers, and never in a plan whose subscribers stay.
+ * - The proxy never closes a subscriber of durable servers in a plan whose subscribers stay.
  */
 import { finalMasters } from '../run/final-masters.js';
 import type { Excuse } from '../run/loss-windows.js';
@@ -24,7 +24,7 @@ export function checkEachMessageOnce(scene: Scene): void {
   const mustExpire = watchExpiry(scene);
   scene.on('subscriber-closed', (name) => {
     const isPlain = plan.kind !== 'serve' && (plan.durability?.acknowledgements ?? 0) === 0;
-    if (isPlain || plan.subscribers === 'stay')
+    if (!isPlain && plan.subscribers === 'stay')
       scene.violate('proxy-errors', `the proxy has disconnected ${name}`);
     else scene.emit('counted', 'subscribers that the proxy has closed');
   });

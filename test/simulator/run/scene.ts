@@ -70,6 +70,8 @@ export interface SceneEvents {
   mixed: (command: readonly string[], reply: Reply) => void;
   /** A client of the proxy got the reply to a command or a transaction. */
   proxied: (command: ProxiedCommand) => void;
+  /** A connection to the proxy has seen that one of its acknowledged writes is gone. */
+  undone: (problem: string) => void;
   /** A client of a cluster's proxy got the reply to a command with several keys. */
   split: (command: SplitCommand) => void;
   /** A client of the proxy sends a message. It notes the answer later. */

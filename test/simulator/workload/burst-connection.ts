@@ -7,6 +7,7 @@ import { keptByProxyBytes, keptBySessionBytes } from '../plan/knobs.js';
 import type { Scene } from '../run/scene.js';
 import { FORMS, login, push, type Exchange, type Form, type Step } from './burst-commands.js';
 import { PacedLink, type Pace, type PacedLinkOwner } from './paced-link.js';
+import { judgeClosing } from './proxy-closings.js';
 
 const FULL_SPEED: Pace = { uploadPauseMs: 0, readPauseMs: 0 };
 const LONGEST_PIPELINE = 4;
@@ -37,6 +38,7 @@ export interface BurstOwner {
 export class BurstConnection implements PacedLinkOwner {
   isClosed = false;
   private readonly link: PacedLink;
+  private readonly judgeClosing: () => void;
   private readonly ownPace: Pace;
   private readonly forms: readonly Form[];
   private readonly thinkMs: number;
@@ -63,6 +65,7 @@ export class BurstConnection implements PacedLinkOwner {
     this.forms = [push, push, ...FORMS.filter(() => random.fraction() < 0.15)];
     this.thinkMs = oneOf(random, [50, 200, 1000]);
     this.pipelinesLeft = between(random, 1, 40);
+    this.judgeClosing = judgeClosing(owner.scene, `the proxy has closed the connection of ${key}`);
     this.link = new PacedLink(owner.process, owner.proxy, this);
     if (clientPassword !== null) this.link.send(this.begin(() => login(clientPassword)));
     timers.after(betweenOnLogScale(random, 1, 2000), () => this.sendPipeline());
@@ -90,7 +93,7 @@ export class BurstConnection implements PacedLinkOwner {
     this.isClosed = true;
     if (problem !== null) scene.violate('own-replies', `${this.key}: ${problem}`);
     else if (this.mayExceedProxy) scene.emit('counted', 'connections closed at a limit of the proxy');
-    else scene.violate('proxy-errors', `the proxy has closed the connection of ${this.key}`);
+    else this.judgeClosing();
     for (const { report } of this.pending.splice(0)) report?.(CLOSED);
   }
 

@@ -5,6 +5,7 @@ import type { Timer } from '../../../src/base/platform/platform.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
 import type { RunClient } from './client.js';
+import { judgeClosing } from './proxy-closings.js';
 import { logIn } from './proxy-user.js';
 
 /** Shorter than any failover after a silence. */
@@ -55,7 +56,12 @@ export class ImpatientClient implements RunClient {
   }
 
   private connect(): CommandLink {
-    const onClose = (): void => this.scene.violate('proxy-errors', `the proxy has disconnected ${this.name}`);
+    const judge = judgeClosing(this.scene, `the proxy has disconnected ${this.name}`);
+    // The client goes on when its patience ends.
+    const onClose = (): void => {
+      judge();
+      this.link = null;
+    };
     const link = new CommandLink(
       this.process.network,
       this.proxy,

@@ -29,6 +29,17 @@ const TWO_KEYS_SHARE = 0.3;
 export class PipeliningClient extends ProxyUser {
   /** By list: the number of the last command. */
   private readonly sent = new Map<string, number>();
+  /** By connection and list: the length after the last write that has its reply. */
+  private readonly lengths = new WeakMap<CommandLink, Map<string, number>>();
+
+  /** Also where writes may be lost, one connection never sees that. */
+  private checkGrowth(link: CommandLink, key: string, length: number): void {
+    const lengths = this.lengths.get(link) ?? new Map<string, number>();
+    const before = lengths.get(key) ?? 0;
+    this.lengths.set(link, lengths.set(key, length));
+    if (length <= before)
+      this.scene.emit('undone', `${key} had ${before} elements, and ${length} after a further write`);
+  }
 
   protected send(link: CommandLink): void {
     const { tags, scene } = this;
@@ -41,6 +52,7 @@ export class PipeliningClient extends ProxyUser {
     const isAtLimit = keptBySessionBytes(scene.plan) === 0;
     const report = (reply: Reply): void => {
       if (isWrite && typeof reply === 'number') this.acknowledgedCount++;
+      if (isWrite && typeof reply === 'number') this.checkGrowth(link, key, reply);
       scene.emit('proxied', { key, number, isWrite, reply, sentMs, answeredMs: scene.nowMs, isAtLimit });
     };
     const push = ['RPUSH', key, String(number)];

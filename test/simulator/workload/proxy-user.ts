@@ -1,15 +1,37 @@
-/** A client that knows only the proxy. It keeps one connection, sends pipelines, and never sends a command again. */
+/** A client that knows only the proxy. It keeps its connection until the proxy closes it, sends pipelines, and never sends a command again. */
 import type { HostAndPort } from '../../../src/client/address.js';
 import { CommandLink } from '../../../src/client/command-link.js';
+import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import type { Timer } from '../../../src/base/platform/platform.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { between } from '../plan/draw.js';
 import type { Scene } from '../run/scene.js';
 import type { RunClient } from './client.js';
+import { judgeClosing } from './proxy-closings.js';
 
 const LONGEST_PIPELINE = 6;
 /** With this many replies outstanding the client sends no further pipeline. */
 const MOST_PENDING = 24;
+
+const CLOSED = new ReplyError('UNCONFIRMED The proxy has closed the connection.');
+
+/** Reports an unknown outcome for the commands that are pending when it is closed. */
+class ReportingLink extends CommandLink {
+  private readonly callbacks = new Set<(reply: Reply) => void>();
+
+  override send(args: readonly string[], callback: ((reply: Reply) => void) | null): void {
+    const report = (reply: Reply): void => {
+      this.callbacks.delete(report);
+      callback?.(reply);
+    };
+    this.callbacks.add(report);
+    super.send(args, report);
+  }
+
+  failPending(): void {
+    for (const report of [...this.callbacks]) report(CLOSED);
+  }
+}
 
 export function logIn({ world }: Scene, link: CommandLink): void {
   if (world.clientPassword !== null) link.send(['AUTH', world.clientPassword], null);
@@ -37,12 +59,21 @@ export abstract class ProxyUser implements RunClient {
   }
 
   start(): void {
-    this.think((this.link = this.connect()));
+    this.link = this.connect();
+    this.think();
   }
 
   protected connect(): CommandLink {
-    const onClose = (): void => this.scene.violate('proxy-errors', `the proxy has disconnected ${this.name}`);
-    const link = new CommandLink(
+    const problem = `the proxy has disconnected ${this.name}`;
+    const judge = judgeClosing(this.scene, problem);
+    const onClose = (): void => {
+      // A further connection only reads.
+      if (link !== this.link) return this.scene.violate('proxy-errors', problem);
+      judge();
+      this.link = null;
+      link.failPending();
+    };
+    const link: ReportingLink = new ReportingLink(
       this.process.network,
       this.proxy,
       {},
@@ -60,16 +91,17 @@ export abstract class ProxyUser implements RunClient {
   /** Adds a command or a transaction to a pipeline. */
   protected abstract send(link: CommandLink): void;
 
-  private think(link: CommandLink): void {
+  private think(): void {
     const { random, timers } = this.process;
     const { workload, proxyThinkMs = workload.thinkMs } = this.scene.plan;
     this.timer = timers.after(between(random, 1, 2 * proxyThinkMs), () => {
+      const link = (this.link ??= this.connect());
       if (link.pendingCount < MOST_PENDING) {
         link.cork();
         for (let left = between(random, 1, LONGEST_PIPELINE); left > 0; left--) this.send(link);
         link.uncork();
       }
-      this.think(link);
+      this.think();
     });
   }
 }

@@ -237,9 +237,9 @@ describe('before durable servers', () => {
 });
 
 it.each([false, true])(
-  'before other servers a failover closes a subscriber only with the option: %s',
+  'in front of other servers a failover closes a subscriber unless the option is off: %s',
   (closeSubscribers) => {
-    const group = new Group([], { closeSubscribers });
+    const group = new Group([], closeSubscribers ? {} : { closeSubscribers });
     const [subscriber, other] = [group.connect(['SUBSCRIBE news']), group.connect(['GET a'])];
     group.loseMasterAfter('PUBLISH news 1');
     other.call('PUBLISH news 2');

@@ -10,6 +10,7 @@ import type { ProxyContext } from '../../context.js';
 import { pooledCopy } from '../../framing/buffer-pool.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import type { AcknowledgedWrites } from '../../in-flight/acknowledged-writes.js';
 import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
 import { MessagePlace } from '../../messages/message-place.js';
 import { CommandQueue } from '../../state/command-queue.js';
@@ -83,6 +84,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   constructor(
     private readonly owner: LaneOwner,
     readonly shard: Shard,
+    writes: AcknowledgedWrites,
   ) {
     const { context, name, needsProtection } = owner;
     const { state } = this;
@@ -95,7 +97,19 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const replies = new LaneReplies(queue, state, new StateRecorder(context, queue, state, peer), this);
     const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
     this.upstream = new Upstream(
-      { context, route: shard, name, needsProtection, queue, state, replies, peer, refusals, lane: this },
+      {
+        context,
+        route: shard,
+        name,
+        needsProtection,
+        queue,
+        state,
+        replies,
+        peer,
+        refusals,
+        writes,
+        lane: this,
+      },
       this,
     );
     shard.laneCount++;
@@ -111,6 +125,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   get hasGivenUp(): boolean {
     return this.owner.hasGivenUp;
+  }
+
+  get hasNoSlots(): boolean {
+    return this.shard.slotCount === 0;
   }
 
   get isEmpty(): boolean {

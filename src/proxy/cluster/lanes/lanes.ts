@@ -1,5 +1,6 @@
 /** The lanes of one client. Each is opened when it is first needed, and gets the login and the settings of the client. */
 import { Kind } from '../../commands/kinds.js';
+import { AcknowledgedWrites } from '../../in-flight/acknowledged-writes.js';
 import { ConnectionState } from '../../state/connection-state.js';
 import type { Shard } from '../map/shard.js';
 import { commandOf } from '../order/part.js';
@@ -19,6 +20,8 @@ export class Lanes {
   hasLostWrites = false;
   /** By the number of the shard. */
   private readonly byShard: (Lane | undefined)[] = [];
+  /** By the number of the shard. They outlive a lane. */
+  private readonly writes: (AcknowledgedWrites | undefined)[] = [];
   private readonly awake: Lane[] = [];
 
   /** @param onClosed called for a lane that ends before its client */
@@ -32,7 +35,7 @@ export class Lanes {
   }
 
   open(shard: Shard): Lane {
-    const lane = new Lane(this.owner, shard);
+    const lane = new Lane(this.owner, shard, (this.writes[shard.number] ??= new AcknowledgedWrites()));
     copyIdentity(this.identity, lane.state);
     for (const args of this.tracking) lane.sendCommand(null, commandOf(args, Kind.Tracking));
     this.byShard[shard.number] = lane;

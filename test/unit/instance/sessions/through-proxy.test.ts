@@ -182,12 +182,14 @@ it('a client is disconnected if a transaction with SELECT has an unknown outcome
 it('the EXEC of a failed transaction has a known outcome without a session', () => {
   const group = new Group('session-max-memory 0');
   group.call('MULTI', 'INCR n', 'WATCH');
+  group.world.advance(200);
   group.sendWithoutReplies('EXEC');
   expect(group.failOver()).toEqual(['EXECABORT']);
 });
 
 it('without a session reads are sent again, and writes get an error', () => {
   const group = new Group('session-max-memory 0');
+  group.world.advance(200);
   group.sendWithoutReplies('GET k', 'INCR n');
   expect(group.failOver()).toEqual([null, 'UNCONFIRMED']);
   expect(group.call('GET n')).toEqual(['2']);
@@ -246,7 +248,7 @@ it('a command that is not replicated is never sent again', () => {
   expect(group.failOver()).toEqual(['UNCONFIRMED', 2]);
 });
 
-it('answered writes that the new master lacks are counted and logged, also for an idle client', () => {
+it('answered writes that the new master lacks are counted and logged, and their client is closed, also an idle one', () => {
   const group = new Group();
   group.network.partition([MASTER], [REPLICA]);
   group.call('INCR n', 'LPOP empty', 'INCR n', 'GET n');
@@ -254,7 +256,7 @@ it('answered writes that the new master lacks are counted and logged, also for a
   group.world.advance(5000);
   expect(group.proxy.counters.lostWrites).toBe(2);
   expect(group.logLines.filter((line) => line.includes('Lost writes: 2 '))).toHaveLength(1);
-  expect([group.call('INCR n'), group.proxy.counters.lostWrites]).toEqual([[2], 2]);
+  expect(group.isClosedSoon()).toBe(true);
 });
 
 it('no session is left when a client has gone, also after a failover', () => {

@@ -416,7 +416,9 @@ describe('messages', () => {
     expect(monitor.received.filter((line) => (line as string).includes('"MSET"'))).toHaveLength(3);
   });
 
-  it.each([2, 3])('of a shard channel follow its slot in RESP%i', (protocol) => {
+  it.each([2, 3])('of a shard channel follow its slot in RESP%i, if gaps are accepted', (protocol) => {
+    cluster = new ProxiedCluster({ replicas: 0, settings: { closeSubscribers: false } });
+    client = cluster.connect();
     const other = cluster.connect();
     client.pipeline(`HELLO ${protocol}`, 'SSUBSCRIBE a', 'SSUBSCRIBE b');
     cluster.moveWhole('a', 'm2');

@@ -138,7 +138,10 @@ describe('a shard without a master', () => {
   );
 
   it.each(['kill', 'pause'] as const)('delays only the clients that use it: %s', (fault) => {
-    const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 8000 } });
+    const cluster = new ProxiedCluster({
+      replicas: 0,
+      settings: { maxWaitMs: 8000, closeSubscribers: false },
+    });
     const { world } = cluster;
     const [user, other, subscriber] = [cluster.connect(), cluster.connect(), cluster.connect()];
     other.pipeline('GET a', 'GET b');

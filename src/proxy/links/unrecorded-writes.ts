@@ -1,0 +1,21 @@
+/** Notices the replies to the writes of one link that no session counts. It works on command numbers, and looks at no reply. */
+
+const NONE = -1;
+
+export class UnrecordedWrites {
+  /** The first and the last write whose replies have not been noticed. The first may be too early. */
+  private first = NONE;
+  private last = NONE;
+
+  noteSent(number: number): void {
+    if (this.first === NONE) this.first = number;
+    this.last = number;
+  }
+
+  /** Whether a write has got its reply since the last call. @param head the first command without a reply */
+  takeAnswered(head: number): boolean {
+    if (this.first === NONE || this.first >= head) return false;
+    this.first = this.last < head ? NONE : head;
+    return true;
+  }
+}

@@ -1,0 +1,27 @@
+/** Judges the proxy's disconnection of a client that has written. It is right only if the client may have lost a write. */
+import { isMaster } from '../run/leadership.js';
+import type { Scene } from '../run/scene.js';
+
+/** Called when a client connects. Returns the function to call when the proxy closes it. */
+export function judgeClosing(scene: Scene, problem: string): () => void {
+  const sentMs = scene.nowMs;
+  if (!firstMasters.has(scene)) firstMasters.set(scene, historiesOfMasters(scene));
+  return () => {
+    if (historiesOfMasters(scene) === firstMasters.get(scene))
+      return scene.violate('proxy-errors', `${problem}, although no master was replaced`);
+    const span = { sentMs, answeredMs: scene.nowMs };
+    scene.on('settled', () => {
+      if (scene.lossWindows.judge()(span) === null) scene.violate('proxy-errors', problem);
+      else scene.emit('counted', 'writers that the proxy has closed');
+    });
+  };
+}
+
+const firstMasters = new WeakMap<Scene, string>();
+
+function historiesOfMasters({ dataServers }: Scene): string {
+  return dataServers
+    .filter(({ service }) => isMaster(service))
+    .map(({ service }) => `${service.server.runId} ${service.replication.history.identity.replid}`)
+    .join();
+}
