@@ -58,7 +58,7 @@ export class MoveIn {
   reconcile(): Note {
     const { server, context, source } = this;
     if (server.rest !== null && !this.isTakingOver)
-      server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
+      server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }));
     const name = formatAddress(source.address);
     const info = server.view?.info;
     if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')

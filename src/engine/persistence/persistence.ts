@@ -89,19 +89,48 @@ export class Persistence {
 
   /**
    * Loads the dataset when the server starts: from the append-only log if it is switched on, otherwise from the
-   * snapshot file if there is one. Clients get -LOADING meanwhile.
+   * snapshot file if there is one. A log that does not exist yet is written from that file. Clients get -LOADING meanwhile.
    * @param done called with the text of the problem, or with null and the facts of the snapshot; these are null without a
    * file, and for a log whose position in the replication stream is unknown or not to be used
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
-    const { server, saving, loading, snapshots, aof } = this;
-    if (server.config.values.appendonly) {
+    const { server, aof } = this;
+    if (!server.config.values.appendonly) {
+      this.warnOfUnusedLog();
+      this.loadSnapshot(done);
+    } else if (this.beginsLogFromSnapshot) {
+      this.loadSnapshot((problem, facts) => {
+        // The base needs the position in the replication stream, which the server takes from the facts.
+        done(problem, facts);
+        if (problem === null) aof.beginFromSnapshot();
+      });
+    } else {
       aof.loadAtStart((problem, position) =>
         done(problem, position !== null && this.resumesFromLog ? factsOf(position) : null),
       );
       this.hasFoundLog = !aof.isNew;
-      return;
     }
+  }
+
+  /** A member of `vedette serve` that follows another server, or is a cluster node, gets its data from its group. */
+  private get beginsLogFromSnapshot(): boolean {
+    const { administration, config, role } = this.server;
+    const { unloaded } = this.aof;
+    if (administration !== null && (role === 'replica' || config.values['cluster-enabled'])) return false;
+    return unloaded.isGuarded && !unloaded.hasLog && unloaded.hasSnapshot;
+  }
+
+  private warnOfUnusedLog(): void {
+    const { unloaded, path } = this.aof;
+    if (!unloaded.isGuarded || !unloaded.hasLog) return;
+    this.server.log.warning(
+      `The AOF in ${path} is not loaded, because appendonly is no. If it has your data, restart with appendonly yes.`,
+    );
+    unloaded.noteLogUnused();
+  }
+
+  private loadSnapshot(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
+    const { server, saving, loading, snapshots } = this;
     const { path } = saving;
     if (server.config.values.dbfilename === '' || server.platform.disk.statusSync(path) === null) {
       done(null, null);

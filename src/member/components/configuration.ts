@@ -42,8 +42,7 @@ export type ServerRole =
   | { readonly kind: 'node' }
   | { readonly kind: 'follower'; readonly source: Source };
 
-/** @param loadsSnapshot the data are in a snapshot, which a server with `appendonly yes` would ignore */
-export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSnapshot: boolean): string[] {
+export function serverLines(facts: ConfigurationFacts, role: ServerRole): string[] {
   const { settings, users, passwordHashes } = facts;
   const { config, memoryBudgetBytes, bufferBytes, zone } = settings;
   return [
@@ -67,7 +66,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings),
     ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
-    `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
+    'appendonly yes',
     ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
     ...(role.kind === 'follower'

@@ -88,7 +88,7 @@ export class ClusterController implements Controller {
       (groupView.hasAskedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
     if (server.rest !== null && mayStart) {
       this.readFolder();
-      server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
+      server.start(serverLines(context.configurationFacts(), { kind: 'node' }));
     }
     if (view !== null) {
       this.meet(unmet);

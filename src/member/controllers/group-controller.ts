@@ -216,9 +216,7 @@ export class GroupController implements Controller {
       master: start.master,
       acknowledgements: groupView.group.size.acknowledgements,
     } as const;
-    server.start(
-      serverLines(context.configurationFacts(), role, start.master === null && !hasLog && folder.hasSnapshot),
-    );
+    server.start(serverLines(context.configurationFacts(), role));
     return [];
   }
 
@@ -236,7 +234,7 @@ export class GroupController implements Controller {
         master: leader?.name ?? dataMembers(list)[0],
         acknowledgements,
       } as const;
-      server.start([...serverLines(context.configurationFacts(), role, false), 'replica-priority 0']);
+      server.start([...serverLines(context.configurationFacts(), role), 'replica-priority 0']);
     }
     keepLogins(server, 'server', context);
   }
@@ -251,7 +249,6 @@ export class GroupController implements Controller {
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
 
-    server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
     // SENTINEL SET can make a failover sooner, but not later.
     const timeoutMs = Math.min(settings.downAfterMs, this.port?.settings.downAfterMs ?? Infinity);

@@ -15,6 +15,7 @@ import type { Loading } from '../loading.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
+import { UnloadedFiles } from '../unloaded-files.js';
 import { AppendLog } from './append-log.js';
 import type { LogBacklog } from './log-backlog.js';
 import { LogDirectory } from './log-directory.js';
@@ -34,6 +35,8 @@ const EDITED =
   'The AOF was changed by another program. Its position in the replication stream is not used, so a ' +
   'full resynchronization follows.';
 
+const FIRST_BASE_PAUSE = 'writing the first base';
+
 export class Aof implements RewrittenLog {
   /** Called when more of the log is durable (WAITAOF waits for that). */
   readonly durableListeners: (() => void)[] = [];
@@ -41,6 +44,7 @@ export class Aof implements RewrittenLog {
   readonly openListeners: (() => void)[] = [];
   readonly rewrites: Rewrites;
   readonly directory: LogDirectory;
+  readonly unloaded: UnloadedFiles;
   readonly watermark: WatermarkRecorder;
   /** Set by replication. */
   backlog: LogBacklog | null = null;
@@ -54,6 +58,8 @@ export class Aof implements RewrittenLog {
   /** Null if no log was loaded at the start. */
   loadedEnding: LogEnding | null = null;
   private state: State = 'off';
+  /** The log is being written from the snapshot that the server has loaded at its start. */
+  private isFromSnapshot = false;
   private log: AppendLog | null = null;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
@@ -84,6 +90,9 @@ export class Aof implements RewrittenLog {
   ) {
     const { config, platform } = server;
     this.directory = new LogDirectory(config, platform.disk, temporaries);
+    this.directory.isOwn = config.values.appendonly;
+    this.unloaded = new UnloadedFiles(server, this.directory);
+    this.directory.beforeReplacingEarlier = () => this.unloaded.keepLog();
     this.rewrites = new Rewrites(server, snapshots, this.directory, this);
     this.watermark = new WatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
     this.durableListeners.push(() => this.updateWatermark());
@@ -104,8 +113,10 @@ export class Aof implements RewrittenLog {
       if (this.syncsEveryWrite) this.log?.awaitEarlierWrites();
     });
     config.applyWith(['appendonly'], (_names, done) => {
-      if (config.values.appendonly) done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
-      else done(this.turnOff());
+      if (config.values.appendonly)
+        return done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
+      this.unloaded.noteLogUnused();
+      done(this.turnOff());
     });
     config.applyWith(
       ['aof-disable-auto-gc'],
@@ -224,6 +235,7 @@ export class Aof implements RewrittenLog {
     const startedAtMs = this.server.platform.clock.monotonicMs();
     try {
       readLogAtStart(this.server, this.directory);
+      this.unloaded.keepSnapshot();
       this.isNew = isEmptyManifest(this.directory.manifest);
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
@@ -251,6 +263,28 @@ export class Aof implements RewrittenLog {
         done(problem, position);
       });
     });
+  }
+
+  /**
+   * Begins the log with the dataset of the snapshot file. Until it is complete, a restart loads that file again, so a master's
+   * writes wait.
+   */
+  beginFromSnapshot(): void {
+    const { server } = this;
+    server.log.notice('There is no AOF. Writing it from the loaded snapshot.');
+    this.isFromSnapshot = true;
+    // The files of a log whose manifest is missing may have later writes.
+    this.directory.isOwn = false;
+    if (server.role === 'master') server.pause.begin(FIRST_BASE_PAUSE, Infinity, true);
+    this.resume();
+    if (this.state === 'off') this.endFromSnapshot();
+  }
+
+  private endFromSnapshot(): void {
+    if (!this.isFromSnapshot) return;
+    this.isFromSnapshot = false;
+    this.server.pause.end(FIRST_BASE_PAUSE);
+    this.setProblem(null);
   }
 
   /** Empties the dataset and loads the log again: DEBUG LOADAOF. @param done called with the text of the problem, or null */
@@ -348,6 +382,10 @@ export class Aof implements RewrittenLog {
     if (succeeded) {
       if (mode !== 'base only') this.log?.noteNewBase();
       if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
+      if (mode === 'begin' && this.state === 'on') {
+        this.endFromSnapshot();
+        this.unloaded.noteLogUsed();
+      }
       this.baseBytes = this.sizeBytes;
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
     }
@@ -355,6 +393,10 @@ export class Aof implements RewrittenLog {
       // A restart would not load this log. The next attempt begins another one.
       this.closeLog();
       this.rewrites.schedule();
+      if (this.isFromSnapshot) {
+        this.setProblem('its first base could not be written');
+        this.server.pause.end(FIRST_BASE_PAUSE);
+      }
     }
     this.report();
     for (const listener of this.durableListeners) listener();
@@ -403,6 +445,7 @@ export class Aof implements RewrittenLog {
     this.closeLog();
     this.state = 'off';
     this.rewrites.unschedule();
+    this.endFromSnapshot();
     this.setProblem(null);
     this.report();
     for (const listener of this.durableListeners) listener();
@@ -535,7 +578,7 @@ export class Aof implements RewrittenLog {
   /** Makes the log durable when the server shuts down. */
   private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
     const { server, log } = this;
-    if (this.state === 'starting') {
+    if (this.state === 'starting' && !this.isFromSnapshot) {
       if (!force) {
         server.log.warning("Writing initial AOF, can't exit.");
         return done(false);

@@ -30,8 +30,12 @@ export type ManifestChange = (manifest: Manifest) => Manifest | null;
 export class LogDirectory {
   /** The replaced increments that replicas may need. Replication sets this function. */
   chooseKept: () => readonly LogFile[] = () => [];
+  /** Called before a rewrite replaces files that this process has not loaded. */
+  beforeReplacingEarlier: () => void = () => undefined;
   readonly watermark: WatermarkFile;
   private current: Manifest = EMPTY_MANIFEST;
+  /** Whether the files are those of this process's dataset, or may be replaced. */
+  isOwn = false;
   private isLoaded = false;
   /** The first change is under way, and the others wait. */
   private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
@@ -116,6 +120,11 @@ export class LogDirectory {
    * @throws the system's error
    */
   loadEarlier(): void {
+    if (!this.isOwn) {
+      this.beforeReplacingEarlier();
+      this.isOwn = true;
+      this.isLoaded = false;
+    }
     try {
       if (!this.isLoaded) this.load();
     } catch (error) {

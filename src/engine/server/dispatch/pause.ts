@@ -11,7 +11,8 @@ import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
 /** The reason for a pause. Pauses for different purposes are independent, and the strictest one applies. */
-export type PausePurpose = 'client' | 'failover' | 'slot migration' | 'shutdown' | 'opening the log';
+export type PausePurpose =
+  'client' | 'failover' | 'slot migration' | 'shutdown' | 'opening the log' | 'writing the first base';
 
 interface ActivePause {
   readonly writesOnly: boolean;

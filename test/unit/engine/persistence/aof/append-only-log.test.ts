@@ -546,13 +546,13 @@ describe('loading', () => {
     expect(server.disk.text('/server/appendonly.aof')).toBeNull();
   });
 
-  it('the snapshot file is not read when the log is on', () => {
+  it('without the guards the snapshot file is not read when the log is on', () => {
     const server = start();
     server.call('SET', 'a', '1');
     server.call('SAVE');
     server.process.kill();
     server.disk.removeTree(LOG_DIRECTORY);
-    expect(start().call('DBSIZE')).toBe(0);
+    expect(start({ 'data-loss-guards': 'no' }).call('DBSIZE')).toBe(0);
   });
 
   it('DEBUG LOADAOF loads the same dataset again', () => {
