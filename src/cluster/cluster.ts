@@ -23,7 +23,7 @@ import { formatNodesFile } from './nodes-file/codec.js';
 import { ANNOUNCED, type OpenedNodes } from './nodes-file/opening.js';
 import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
-import { chooseMigration } from './rules/migration-choice.js';
+import { ReplicaMigration } from './replica-migration.js';
 import type { ForcedSlots } from './shard-elections/forced-slots.js';
 import type { KnownNode } from './view/node.js';
 import { slotOwnerAtShutdown } from './shutdown-options.js';
@@ -65,6 +65,7 @@ export class Cluster implements BusHandler {
   private readonly listeners: BusListeners;
   private readonly lock: NodesLock;
   private readonly parts: NodeParts;
+  private readonly migration: ReplicaMigration;
   private readonly busPort: number;
   private hasLock = false;
 
@@ -102,6 +103,7 @@ export class Cluster implements BusHandler {
     this.lock = new NodesLock(platform.network, path, log);
     const { bus, scheduler } = this;
     this.parts = createNodeParts({ server, replication, persistence, context, bus, scheduler, isNew });
+    this.migration = new ReplicaMigration(context, this.parts, replication);
     this.register();
   }
 
@@ -265,7 +267,7 @@ export class Cluster implements BusHandler {
     standstill.settleReplies();
     const candidateMs = candidate.runDue(nowMs);
     const handOverMs = handOver.runDue(nowMs);
-    const migrationMs = this.migrate(nowMs);
+    const migrationMs = this.migration.run(nowMs);
     const broadcastMs = this.parts.messenger.runDue(nowMs);
     // This is the end of a turn already. Without this call the bus would write at the end of the next one.
     this.bus.flush();
@@ -282,21 +284,5 @@ export class Cluster implements BusHandler {
       migrationMs,
       broadcastMs,
     );
-  }
-
-  /** Moves this replica to a master that has lost all its replicas, if it is this one's turn. */
-  private migrate(nowMs: number): number {
-    const { context } = this;
-    const { values } = context;
-    const { target, againMs } = chooseMigration(this.view, nowMs, {
-      // It would give up its data, and with them a copy of acknowledged writes.
-      isAllowed: values['cluster-allow-replica-migration'] && !this.replication.group.isEnabled,
-      barrier: values['cluster-migration-barrier'],
-    });
-    if (target === null) return againMs ?? Infinity;
-    context.log.notice(`Migrating to orphaned master ${target.id}`);
-    this.parts.role.follow(target);
-    this.store.saveBinding();
-    return nowMs;
   }
 }

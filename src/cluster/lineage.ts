@@ -39,6 +39,11 @@ export class Lineage {
     return this.synchronised;
   }
 
+  /** Whether this node has keys of its present shard. */
+  get hasKeys(): boolean {
+    return this.keyspace.size > 0 && this.context.view.datasetShardId === null;
+  }
+
   /** How much of its shard's data this node has, as an offset in the stream; 0: a replica without such data. */
   get offset(): number {
     const { view } = this.context;

@@ -40,6 +40,14 @@ export class OwnRole {
     this.followed = parts.context.view.myself.master;
   }
 
+  /** This replica has keys, and no link that shows that its master has them too. */
+  get mayHaveLastCopy(): boolean {
+    const { context, replication, lineage } = this.parts;
+    if (!context.values['data-loss-guards'] || context.view.myself.isMaster || this.parts.group.isEnabled)
+      return false;
+    return lineage.hasKeys && replication.role?.link.isUp !== true;
+  }
+
   /** Makes this node a replica of a master. */
   follow(master: KnownNode): void {
     const { context, manualFailover, election, lineage } = this.parts;

@@ -258,7 +258,14 @@ export class SlotOwnership {
     // A shard that is importing has keys that no other shard has.
     if (openSlots.isImporting) return null;
     const takesAll = new SlotSet(bitmap).size === lostCount;
-    return context.values['cluster-allow-replica-migration'] || takesAll ? claimant : null;
+    if (!context.values['cluster-allow-replica-migration'] && !takesAll) return null;
+    if (claimant.lastReplicaReport?.masterId === former.id || !this.parts.role.mayHaveLastCopy)
+      return claimant;
+    context.log.warning(
+      `Node ${describeNode(claimant)} has the last slots of this replica's master, and nothing shows that it has their keys. ` +
+        `This replica keeps them. To discard them, send it CLUSTER REPLICATE ${claimant.id}`,
+    );
+    return null;
   }
 
   /** Another master has these slots with their keys, although this one claims them with a greater epoch. */

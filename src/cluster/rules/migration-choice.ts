@@ -20,6 +20,21 @@ export interface MigrationChoice {
 
 const STAY: MigrationChoice = { target: null, againMs: null };
 
+/**
+ * Whether the shard is known to keep its data without this replica: its master, and as many replicas with data as the barrier asks
+ * for, have been heard since they were asked. A dead node is suspected only after the node timeout.
+ */
+export function keepsDataWithoutMe(view: ClusterView, askedAtMs: number, barrier: number): boolean {
+  const { myself } = view;
+  const { master } = myself;
+  const isHeard = ({ dataReceivedMs }: KnownNode): boolean => dataReceivedMs > askedAtMs;
+  if (master === null || !isHeard(master)) return false;
+  const staying = [...master.replicas].filter(
+    (replica) => replica !== myself && isHeard(replica) && replica.replicationOffset > 0,
+  );
+  return staying.length >= Math.max(1, barrier);
+}
+
 /** Updates `orphanedAtMs` of all masters, then chooses. */
 export function chooseMigration(view: ClusterView, nowMs: number, rules: MigrationRules): MigrationChoice {
   const orphans = updateOrphans(view, nowMs);
