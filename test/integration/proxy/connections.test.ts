@@ -51,7 +51,7 @@ async function killMaster(group: StartedSentinelTopology): Promise<void> {
 describe('after the death of the master', () => {
   test('each connection has its state again', async () => {
     const group = await ownGroup({ password: 'secret' });
-    const proxy = await proxyFor(group, { masterPassword: 'secret' });
+    const proxy = await proxyFor(group, { masterPassword: 'secret', closeSubscribers: false });
     const clients = Array.from({ length: 10 }, () => new RawClient(proxy.port));
     const [plain, queuing, watching, subscriber, tracker, receiver, redirector, muted, monitor, reset] =
       clients;
