@@ -148,6 +148,12 @@ export class Cluster implements BusHandler {
     this.replication.clusterNode = {
       id: () => this.view.myself.id,
       judgeMaster: (id) => this.parts.role.judgeMaster(id),
+      masterId: () => this.view.myself.master?.id ?? '',
+      hasOtherShardData: () => this.view.datasetShardId !== null,
+      failoverOutlook: () => {
+        const { master, neverFailsOver } = this.view.myself;
+        return neverFailsOver || master === null || master.slots.size === 0 ? 'impossible' : 'possible';
+      },
       follow: (leader) => this.parts.shardRole.followAddress(leader),
       promote: () => this.parts.shardRole.promote(),
     };

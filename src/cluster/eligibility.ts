@@ -2,7 +2,7 @@
 import type { HoldReason } from '../failover/events.js';
 import type { ReplicaRefusal } from '../failover/replica-ranking.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
-import type { MasterGuard } from '../replication/replica/master-guard.js';
+import type { LastCopyGuard } from '../replication/last-copy/last-copy-guard.js';
 import type { Lineage } from './lineage.js';
 import type { NodeContext } from './node-context.js';
 import { lacksVoters } from './rules/serving-state.js';
@@ -13,7 +13,7 @@ export class Eligibility {
     private readonly context: NodeContext,
     private readonly lineage: Lineage,
     private readonly group: DurableGroup,
-    private readonly guard: Pick<MasterGuard, 'isRefusing'>,
+    private readonly guard: Pick<LastCopyGuard, 'isRefusing' | 'isOn'>,
     /** The shard has keys of slots that it is about to own. */
     private readonly isImporting: () => boolean,
   ) {}
@@ -28,7 +28,7 @@ export class Eligibility {
     if (this.wouldSpoilElection(master)) return { cause: 'own-candidacy', why: 'cut-off' };
     // A durable group knows exactly which replica has all data.
     if (this.group.record !== null) return null;
-    // The master has no data, so data of any age are better.
+    // The master has lost data, so data of any age are better.
     if (this.guard.isRefusing || (master.isReplaced && this.lineage.offset > 0)) return null;
     const refusal = this.dataRefusal(master);
     if (refusal === null) return null;
@@ -51,8 +51,7 @@ export class Eligibility {
     const { values, nodeTimeoutMs } = context;
     const factor = values['cluster-replica-validity-factor'];
     const hasData = lineage.offset > 0;
-    const isGuarded = values['replica-refuse-empty-master'] && values['min-replicas-to-acknowledge'] === 0;
-    if (!hasData && isGuarded) return { kind: 'never-synchronised' };
+    if (!hasData && this.guard.isOn) return { kind: 'never-synchronised' };
     if (factor === 0) return hasData || !this.isDataElsewhere(master) ? null : { kind: 'without-data' };
     const { ageMs } = lineage;
     if (!hasData || ageMs === null) return { kind: 'never-synchronised' };

@@ -5,7 +5,7 @@
 import type { CampaignCause } from '../failover/durable/steps.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
-import type { MasterGuard } from '../replication/replica/master-guard.js';
+import type { LastCopyGuard } from '../replication/last-copy/last-copy-guard.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
@@ -24,7 +24,7 @@ export class MasterFitness {
   constructor(
     private readonly context: NodeContext,
     private readonly group: DurableGroup,
-    private readonly guard: MasterGuard,
+    private readonly guard: Pick<LastCopyGuard, 'isRefusing'>,
     private readonly persistence: Pick<Persistence, 'worksOnDisk'>,
     private readonly detector: Pick<FailureDetector, 'isFailureDenied'>,
   ) {}

@@ -50,12 +50,13 @@ export class OwnRole {
 
   /** Makes this node a replica of a master. */
   follow(master: KnownNode): void {
-    const { context, manualFailover, election, lineage } = this.parts;
+    const { context, manualFailover, election, lineage, replication } = this.parts;
     const { view, store } = context;
     const { myself } = view;
     if (lineage.beforeFollowing(master)) {
       this.forgetShard();
-      this.parts.replication.guard.noteOtherShard();
+      if (replication.role?.link.isUp === true && myself.master?.health === 'alive')
+        replication.guard.noteLeftWithMaster();
     }
     if (myself.isMaster) {
       myself.role = 'replica';
@@ -85,9 +86,9 @@ export class OwnRole {
     return true;
   }
 
-  /** An operator has named this node's master again. A replica that has stopped at a command goes on. */
+  /** An operator has named this node's master again. A replica that has stopped at a command, or refuses it, goes on. */
   synchroniseAgain(): void {
-    this.parts.replication.role?.synchroniseAgain();
+    this.parts.replication.synchroniseAgain();
   }
 
   /** A node has answered on the bus. A durable shard may need this replica, so it must not wait for `repl-timeout`. */
@@ -104,7 +105,8 @@ export class OwnRole {
     const port = replicationPortOf(master, context.view);
     const isSameMaster = master === this.followed && replication.role !== null;
     this.followed = master;
-    if (!lineage.isFollowingMaster) replication.follow({ host: master.host, port }, isSameMaster);
+    if (!lineage.isFollowingMaster)
+      replication.follow({ host: master.host, port }, isSameMaster ? 'same' : 'failover');
     else if (replication.role?.link.isUp === true) lineage.noteSynchronised();
   }
 

@@ -6,6 +6,7 @@ import type { Fork } from '../engine/persistence/aof/backlog-index.js';
 import type { ResumableRange } from '../failover/durable/history-offer.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
 import {
+  advance,
   branchOff,
   forksOf,
   newHistory,
@@ -25,6 +26,8 @@ import {
   type PsyncRequest,
 } from './master/psync-decision.js';
 
+const MAX_ANCESTORS = 32;
+
 export class History {
   readonly stream: OutgoingStream;
   /** The stored term of the last record of a durable group in this history (failover/durable/history.ts). */
@@ -36,6 +39,8 @@ export class History {
   private logged: Identity | null = null;
   /** The position of the dataset that this master has loaded; see {@link unchangedPosition}. */
   private loaded: StreamPosition | null = null;
+  /** Histories whose writes the dataset has, although no replica can resume from them. The newest is first. */
+  private ancestors: readonly PreviousHistory[] = [];
 
   constructor(
     private readonly randomHex: (length: number) => string,
@@ -53,6 +58,20 @@ export class History {
 
   get offset(): Offset {
     return this.stream.offset;
+  }
+
+  /** All histories whose writes the dataset is known to have, each up to its end. The present one is first. */
+  get lineage(): PreviousHistory[] {
+    const { current } = this;
+    const resumable = [{ replid: current.replid, end: advance(this.offset, 1) }, ...forksOf(current)];
+    return [...resumable, ...this.ancestors.filter(({ replid }) => this.sharedEnd(replid) === null)];
+  }
+
+  /** Adds older histories to the {@link lineage}. */
+  addAncestors(histories: readonly PreviousHistory[]): void {
+    this.ancestors = [...this.ancestors, ...histories]
+      .filter((history, index, all) => all.findIndex(({ replid }) => replid === history.replid) === index)
+      .slice(0, MAX_ANCESTORS);
   }
 
   /** Decides whether a replica can continue without a snapshot. */
@@ -109,7 +128,8 @@ export class History {
   /** The first replica connects. Earlier writes were not kept, so the history gets a new id. */
   beginBacklog(): void {
     if (this.stream.backlog !== null) return;
-    this.current = newHistory(this.freshId());
+    // No replica has had the present id.
+    this.beginAfter(this.lineage.slice(1));
     this.stream.createBacklog(this.backlogSizeBytes());
   }
 
@@ -120,7 +140,7 @@ export class History {
 
   /** No replica was connected for `repl-backlog-ttl`. Later writes are not kept, so the history gets a new id. */
   endBacklog(): void {
-    this.current = newHistory(this.freshId());
+    this.beginAfter(this.lineage);
     this.stream.dropBacklog();
   }
 
@@ -139,7 +159,7 @@ export class History {
 
   /** Replaces the id, so that no replica can continue the stream. */
   changeId(): void {
-    this.current = newHistory(this.freshId());
+    this.beginAfter(this.lineage);
   }
 
   /** A snapshot of the master is about to replace the dataset, so the backlog is useless. */
@@ -153,6 +173,7 @@ export class History {
     startOffset: Offset,
   ): void {
     this.current = newHistory(position?.replid ?? this.freshId());
+    this.ancestors = [];
     this.stream.restartAt(position?.offset ?? startOffset);
     this.keepBacklog();
   }
@@ -191,5 +212,10 @@ export class History {
 
   freshId(): ReplicationId {
     return randomReplicationId(this.randomHex);
+  }
+
+  private beginAfter(ancestors: readonly PreviousHistory[]): void {
+    this.ancestors = ancestors.slice(0, MAX_ANCESTORS);
+    this.current = newHistory(this.freshId());
   }
 }

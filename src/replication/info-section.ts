@@ -38,6 +38,11 @@ export function writeReplicationFields(info: InfoWriter, server: Server, replica
   // Sentinels replace a master that its replicas refuse.
   if (role !== null && replication.guard.isOn) {
     info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
+    const { blockage } = replication.guard;
+    if (blockage !== null) {
+      info.field('resync_blocked', blockage.kind);
+      info.field('resync_blocked_reason', printable(blockage.reason));
+    }
   }
   writeReplicas(info, server, replication);
   info.field('master_failover_state', replication.failover.stateName);
@@ -121,7 +126,7 @@ function writeReplicas(info: InfoWriter, server: Server, replication: Replicatio
         `offset=${session.ackOffset},lag=${lag}`,
     );
   }
-  for (const { address, port } of replication.origins.refusingReplicas()) {
+  for (const { address, port } of replication.reports.refusingReplicas()) {
     info.field(`slave${index++}`, `ip=${listedValue(address)},port=${port},state=refusing,offset=0,lag=0`);
   }
 }

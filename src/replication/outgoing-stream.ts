@@ -33,6 +33,8 @@ export class OutgoingStream implements PropagationSink {
   lastControlOffset: Offset = START;
   /** The offset after the last large command of this master. */
   lastLargeOffset: Offset = START;
+  /** The database of the last write. A replica sets it when its master's stream ends. */
+  lastDatabase = 0;
   private currentBacklog: Backlog | null = null;
   private offsetWithoutBacklog: Offset = START;
   private lastWrite: Offset = START;
@@ -118,7 +120,7 @@ export class OutgoingStream implements PropagationSink {
     const backlog = this.currentBacklog;
     if (backlog === null) return this.countCommand();
     if (databaseIndex >= 0 && databaseIndex !== this.selected) {
-      this.selected = databaseIndex;
+      this.selected = this.lastDatabase = databaseIndex;
       backlog.append(this.selectCommand(databaseIndex));
     }
     backlog.append(bytes, start, end, shared);

@@ -25,7 +25,6 @@ import {
   type FailoverTarget,
   type RoleChanger,
 } from './coordinated-failover.js';
-import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
@@ -35,14 +34,15 @@ import { saveRole } from './group/saved-role.js';
 import { GroupHandOver } from './hand-over/group-hand-over.js';
 import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-over.js';
 import { replicationShutdownWait } from './master/shutdown-wait.js';
-import { DatasetOrigins } from './master/dataset-origin.js';
 import { FullSync } from './master/full-sync.js';
 import { LaggingReplicas } from './master/lagging-replicas.js';
 import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import { replicationMemory } from './memory.js';
 import { replicationSection } from './info-section.js';
-import { MasterGuard } from './replica/master-guard.js';
+import { LastCopyGuard } from './last-copy/last-copy-guard.js';
+import { ReportService } from './last-copy/report-service.js';
+import type { Assignment } from './last-copy/verdict.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
@@ -88,9 +88,8 @@ export class Replication {
   readonly acknowledged: AcknowledgedStream;
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
-  readonly origins: DatasetOrigins;
-  /** As a replica this server may keep its data instead of copying those of an empty master. */
-  readonly guard: MasterGuard;
+  readonly reports: ReportService;
+  readonly guard: LastCopyGuard;
 
   readonly aof: Persistence['aof'];
 
@@ -117,9 +116,18 @@ export class Replication {
     server.closeListeners.push(() => this.batches.close());
     this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
     this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
-    const record = new DatasetRecord(server);
-    this.origins = new DatasetOrigins(server, persistence, this.history, this.replicas, record);
-    this.guard = new MasterGuard(server, this.history, record);
+    this.guard = new LastCopyGuard({
+      server,
+      persistence,
+      history: this.history,
+      diskBacklog: this.diskBacklog,
+      announcement: () => announcement,
+      shard: () => this.clusterNode,
+      isDurable: () => this.group.isEnabled,
+      unloadedPlace: () => this.rewind.unloadedPlace,
+      onIdle: () => this.role?.link.retryNow(),
+    });
+    this.reports = new ReportService(server, persistence, this.history, this.replicas, this.guard);
     this.ownRole = new ServerRole({
       server,
       persistence,
@@ -133,7 +141,7 @@ export class Replication {
       onChange: parts.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronised') {
-          this.guard.noteSynchronised();
+          this.guard.onSynchronised();
           this.group.onSynchronised();
         }
         for (const listener of this.datasetListeners) listener(event);
@@ -150,7 +158,7 @@ export class Replication {
     });
     persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
     persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
-    const announcement = new Announcement(server, this.misdirectedClients);
+    const announcement: Announcement = new Announcement(server, this.misdirectedClients);
     server.closeListeners.push(() => announcement.cancel());
     const roleChanger = this.roleChanger(announcement);
     this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
@@ -210,7 +218,7 @@ export class Replication {
 
   /** Whether this cluster node may give up the data of its shard now. If not, it is saving them to a file. */
   mayLeaveShard(): boolean {
-    return this.ownRole.lastCopy.allowsLeaving(this.role?.link.isUp === true);
+    return this.guard.allowsLeaving(this.role?.link.isUp === true);
   }
 
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
@@ -244,8 +252,14 @@ export class Replication {
   }
 
   /** As {@link ServerRole.follow}. */
-  follow(target: FailoverTarget, isSameMaster = false): void {
-    this.ownRole.follow(target, isSameMaster);
+  follow(target: FailoverTarget, assignment: Assignment = 'failover'): void {
+    this.ownRole.follow(target, assignment);
+  }
+
+  /** An operator has named the present master again. Returns false, and does nothing, unless the replica is stuck. */
+  synchroniseAgain(): boolean {
+    const hasOverridden = this.guard.override();
+    return this.role?.synchroniseAgain() === true || hasOverridden;
   }
 
   /** Makes this server a master with its present dataset. */
@@ -282,7 +296,7 @@ export class Replication {
    * @param facts the replication fields of the snapshot or log; null without them
    */
   start(facts: SnapshotFacts | null): void {
-    this.origins.begin();
+    this.reports.onStarted();
     const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
     const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));
@@ -494,7 +508,6 @@ export class Replication {
     if (session !== undefined) {
       this.replicas.remove(session);
       this.diskBacklog.onReplicaGone(session);
-      this.origins.noteGone(client);
       this.group.noteSessions();
       this.fullSync.onReplicaGone(session);
       this.turnEnd.noteProgress();

@@ -15,11 +15,11 @@ import { FormerClients } from './group/former-clients.js';
 import { groupIntroduction } from './group/introduction.js';
 import type { History } from './history.js';
 import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './identity.js';
-import { LastCopyGuard } from './last-copy/last-copy-guard.js';
+import type { LastCopyGuard, ShardFacts } from './last-copy/last-copy-guard.js';
+import type { Assignment } from './last-copy/verdict.js';
 import type { Replicas } from './master/replicas.js';
 import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/load-method.js';
-import type { MasterGuard } from './replica/master-guard.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
 import { Rewind } from './rewind/rewind.js';
@@ -46,7 +46,7 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
 const RETURN_LIMIT_MS = 10_000;
 
 /** This server as a node of a cluster, where an address may lead to another node than the master. */
-export interface ClusterNode {
+export interface ClusterNode extends ShardFacts {
   readonly id: () => string;
   readonly judgeMaster: (id: string) => MasterIdentity;
   /** The results of a shard's own election, which change the node's role in the cluster too. */
@@ -62,7 +62,7 @@ export interface ServerRoleContext {
   readonly replicas: Replicas;
   readonly group: () => DurableGroup;
   readonly failover: () => CoordinatedFailover;
-  readonly guard: MasterGuard;
+  readonly guard: LastCopyGuard;
   readonly clusterNode: () => ClusterNode | null;
   /** Called after every change of role, and at start if the server is a replica. */
   readonly onChange: (role: 'master' | 'replica') => void;
@@ -73,7 +73,6 @@ export class ServerRole {
   readonly effects: RoleEffects;
   readonly formerClients: FormerClients;
   readonly rewind: Rewind;
-  readonly lastCopy: LastCopyGuard;
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
   private isPartlyApplied = false;
@@ -92,14 +91,6 @@ export class ServerRole {
       takePosition: (position) => this.takePosition(position),
       onIdle: () => (this.awaitsPromotion ? this.promote() : this.replicaRole?.link.retryNow()),
       ...loadContext,
-    });
-    this.lastCopy = new LastCopyGuard({
-      server,
-      persistence,
-      isDurable: () => context.group().isEnabled,
-      term: () => history.term,
-      unloadedPlace: () => this.rewind.unloadedPlace,
-      onIdle: () => this.replicaRole?.link.retryNow(),
     });
     server.config.follow(['propagation-error-behavior'], () => this.replicaRole?.onErrorBehaviorChanged());
   }
@@ -173,9 +164,9 @@ export class ServerRole {
 
   /**
    * Makes this server a replica. It keeps and serves its dataset until it has received that of the master.
-   * @param isSameMaster the present master has moved to this address
+   * @param assignment `same` if the present master has moved to this address
    */
-  follow(target: FailoverTarget, isSameMaster = false): void {
+  follow(target: FailoverTarget, assignment: Assignment): void {
     const { server, history } = this.context;
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
@@ -202,8 +193,7 @@ export class ServerRole {
         : this.replicaRole.currentResumePoint;
     server.replicationOffset = history.offset;
     server.config.assign('replicaof', target);
-    if (isSameMaster) this.context.guard.noteMoved();
-    else this.context.guard.begin(false);
+    this.context.guard.onAssigned(assignment);
     this.startRole(target, resume, staleSinceMs);
     if (wasMaster) this.effects.misdirectedClients.onDemoted();
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
@@ -237,7 +227,7 @@ export class ServerRole {
     if ((group().isEnabled || persistence.aof.isOpen) && this.replicaRole.currentResumePoint !== null)
       history.keepBacklog();
     this.replicaRole = null;
-    this.context.guard.end();
+    this.context.guard.onPromoted();
     this.acceptDataset();
     history.promote();
     const { replid, previous } = history.identity;
@@ -275,23 +265,26 @@ export class ServerRole {
     const { history, server } = this.context;
     const target = server.config.values.replicaof;
     this.context.persistence.datasetLoss.restore();
-    this.context.guard.begin(target !== null);
     const saved = facts?.replication ?? null;
     const replid = saved === null ? null : parseReplicationId(saved.id);
     if (facts === null || saved === null || replid === null) {
+      this.context.guard.onStarted(false);
       if (target !== null) this.startRole(target, null);
       return null;
     }
     const offset = toOffset(saved.offset);
     const position = { replid, offset, streamDatabase: facts.streamDatabase, term: saved.term };
     history.term = saved.term;
+    history.stream.lastDatabase = facts.streamDatabase;
     if (target !== null) {
       history.resumeLoaded(replid, offset);
       server.replicationOffset = offset;
+      this.context.guard.onStarted(true);
       this.startRole(target, { databaseIndex: facts.streamDatabase });
       return position;
     }
     history.continueLoaded(replid, offset, facts.streamDatabase);
+    this.context.guard.onStarted(true);
     this.watchLoadedDataset();
     this.effects.updateSink();
     // Replicas that resume still have these keys.
@@ -329,7 +322,7 @@ export class ServerRole {
   /** The present dataset counts as whole from now on. */
   private acceptDataset(): void {
     this.isPartlyApplied = false;
-    this.lastCopy.onDatasetReplaced();
+    this.context.guard.onDatasetAccepted();
     this.context.persistence.datasetLoss.end();
   }
 
@@ -372,7 +365,7 @@ export class ServerRole {
         replicas,
         beginLoad: this.beginLoad,
         rewind: this.rewind,
-        lastCopy: this.lastCopy,
+        lastCopy: guard,
         masterTerm: () => {
           const record = group().machine.follower.master?.record ?? null;
           return record === null ? undefined : storedTerm(record);
@@ -394,7 +387,6 @@ export class ServerRole {
         countsInMemory: () => group().isEnabled && !persistence.aof.syncsEveryWrite,
         group: (localHost) => groupIntroduction(group(), server, localHost, failover().isHandingOver),
         acknowledging: () => group(),
-        check: () => guard.check,
         judgeNode: this.context.clusterNode()?.judgeMaster,
         nodeId: this.context.clusterNode()?.id,
       },

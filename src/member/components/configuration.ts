@@ -108,7 +108,6 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
     `masterauth ${password}`,
     `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
     `durable-name ${serverName(settings.self, settings.shard?.number)}`,
-    'replica-refuse-empty-master yes',
     `memory-limit-floor ${NO_EVICTION}`,
     'shutdown-on-sigterm failover',
     'shutdown-on-sigint failover',

@@ -5,6 +5,7 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { LateReply } from '../../engine/server/clients/late-reply.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
+import { isSentinel } from '../group/acknowledgement-gate.js';
 import type { Replication } from '../replication.js';
 
 const PORT_MAX = 65535;
@@ -73,8 +74,10 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   const port = integerInRange(client, portText, 0, PORT_MAX, 'ERR Invalid master port');
   if (Number.isNaN(port)) return;
   const link = replication.role?.link;
+  const isAutomatic = isSentinel(client);
   if (link !== undefined && toLowerAscii(link.host) === toLowerAscii(host) && link.port === port) {
-    if (replication.role?.synchroniseAgain() === true) return reply.ok();
+    const resumes = isAutomatic ? replication.role?.synchroniseAgain() : replication.synchroniseAgain();
+    if (resumes === true) return reply.ok();
     server.log.notice(
       'REPLICAOF would result into synchronization with the master we are already connected with. ' +
         'No operation performed.',
@@ -82,7 +85,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
     reply.simple('OK Already connected to specified master');
     return;
   }
-  replication.follow({ host, port });
+  replication.follow({ host, port }, isAutomatic ? 'failover' : 'operator');
   server.log.notice(
     `REPLICAOF ${host}:${port} enabled (user request from '${server.clients.describe(client)}')`,
   );

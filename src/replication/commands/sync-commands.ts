@@ -115,7 +115,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
     if (option === 'dataset-origin') {
       // Before the end of the load this server does not know what it has.
       if (client.server.persistenceStatus.loading !== null) reply.error(LOADING);
-      else reply.simple(`ORIGIN ${replication.origins.textFor(client, options, args[i + 1])}`);
+      else reply.simple(`ORIGIN ${replication.reports.answer(client, options, args[i + 1])}`);
       return;
     }
     if (option === 'catch-up') {

@@ -13,7 +13,7 @@ import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
 import { Absences } from './absences.js';
-import { DiskCursor } from './disk-cursor.js';
+import { DiskCursor, type DiskCursorContext } from './disk-cursor.js';
 import { StreamRecorder } from './stream-recorder.js';
 
 /** A member that has failed is `away` in the record well within this time. */
@@ -22,6 +22,11 @@ const UNNOTICED_SECONDS = Math.ceil((2 * (SILENCE_MS + SHORT_ABSENCE_MS)) / 1000
 const MOST_KEPT_INCREMENTS = 64;
 /** The name of the replicas for which an earlier process has kept increments. */
 const EARLIER_REPLICAS = '';
+
+interface StreamReader extends Pick<DiskCursorContext, 'examine' | 'onReadable'> {
+  /** The reader closes the cursor then. */
+  readonly onFailed: (reason: string) => void;
+}
 
 export class DiskBacklog {
   readonly recorder: StreamRecorder;
@@ -56,30 +61,40 @@ export class DiskBacklog {
 
   /** Gives a replica the stream after an offset. If that fails, the replica is disconnected, and its next request is refused. */
   open(session: ReplicaSession, backlog: Backlog, offset: number): StreamCursor {
-    const { server, recorder, aof, history } = this;
+    const { server, history } = this;
     const giveUp = (reason: string): void => {
       server.log.warning(`Replica ${session.name} needs a full resynchronisation, because ${reason}.`);
       session.client.close();
     };
     this.resumeCount++;
+    return this.read(backlog, offset, {
+      examine: (commands, offsetBefore) => {
+        const barrier = history.stream.barriers.examineEarlier(session.kind, commands, offsetBefore);
+        if (barrier !== null) giveUp(`it cannot execute ${barrier.description}`);
+      },
+      onReadable: () => session.pump(),
+      onFailed: giveUp,
+    });
+  }
+
+  /** Reads the stream after an offset. */
+  read(backlog: Backlog, offset: number, { examine, onReadable, onFailed }: StreamReader): StreamCursor {
+    const { server, recorder, aof } = this;
     return new DiskCursor(
       {
         platform: server.platform,
         recorder,
         backlog,
         pathOf: (span) => aof.directory.pathOf(this.nameOf(span)),
-        examine: (commands, offsetBefore) => {
-          const barrier = history.stream.barriers.examineEarlier(session.kind, commands, offsetBefore);
-          if (barrier !== null) giveUp(`it cannot execute ${barrier.description}`);
-        },
-        onReadable: () => session.pump(),
+        examine,
+        onReadable,
         onDamage: (span, reason) => {
           recorder.drop(recorder.spans.indexOf(span) + 1);
           // The next start would fail at the same place.
           if (span.sequence >= this.firstLoadedSequence) aof.rewrites.schedule();
-          giveUp(`${this.nameOf(span)} cannot be read ${reason}`);
+          onFailed(`${this.nameOf(span)} cannot be read ${reason}`);
         },
-        onDropped: () => giveUp('the append-only log does not reach back to its offset any more'),
+        onDropped: () => onFailed('the append-only log does not reach back to its offset any more'),
       },
       offset,
     );

@@ -51,6 +51,11 @@ export class Announcement {
     server.pubsub.observe(HELLO_CHANNEL, (message) => this.take(message));
   }
 
+  /** A sentinel has published a hello since this server started. */
+  get hasHeardSentinel(): boolean {
+    return this.heard.size > 0;
+  }
+
   /** The sentinels that have published a hello lately. */
   get sentinels(): HeardSentinel[] {
     const sinceMs = this.server.steadyNowMs - HELLO_VALID_MS;

@@ -1,5 +1,5 @@
 /**
- * The sentinels of a master that shuts down: their kind, and the order to a stock one.
+ * The sentinels of a master that shuts down, or that its replica refuses: their kind, and the order to a stock one.
  *
  * Sentinels of Redis and Valkey do not notice a hand-over between the servers. They name the former master for 20 seconds
  * longer than a dead one. So the master orders SENTINEL FAILOVER instead, while its writes are paused and its replicas have
@@ -20,8 +20,10 @@ const ASK_AGAIN_MS = 20;
 interface Found {
   readonly link: CommandLink;
   readonly masterName: string;
-  /** This server, as the sentinel knows it. */
+  /** The master's address, as the sentinel knows it. */
   readonly master: string;
+  /** The lowest one gets the order, so that all replicas choose the same sentinel. */
+  readonly rank: string;
 }
 
 /** Only Vedette knows this subcommand, and the error about its arguments needs no login. */
@@ -44,6 +46,7 @@ export class Sentinels {
     private readonly server: Server,
     sentinels: readonly HeardSentinel[],
     private readonly onChange: () => void,
+    private readonly masterRunId: string = server.runId,
   ) {
     for (const sentinel of sentinels) this.ask(sentinel);
     this.probe = new SentinelProbe(server, onChange);
@@ -62,9 +65,16 @@ export class Sentinels {
     return this.hasAnswer ? this.hasStockSentinel && !this.hasOwnSentinel : this.probe.result === 'stock';
   }
 
-  /** A stock sentinel takes orders about this server. */
+  /** A stock sentinel takes orders about the master. */
   get takeOrder(): boolean {
     return this.found !== null;
+  }
+
+  /** Asks the sentinel that takes the order whether it reaches enough others for a failover by vote. */
+  checkQuorum(done: (hasQuorum: boolean) => void): void {
+    this.found?.link.send(['SENTINEL', 'CKQUORUM', this.found.masterName], (reply) =>
+      done(!(reply instanceof ReplyError && reply.code === 'NOQUORUM')),
+    );
   }
 
   /** @param done gets the new master, or the reason why the sentinel names none */
@@ -115,14 +125,15 @@ export class Sentinels {
       this.hasAnswer = true;
       const fields = fieldsOf(reply);
       this.hasStockSentinel ||= !isOwn;
-      const isMine = fields?.get('runid') === this.server.runId;
+      const isMine = fields?.get('runid') === this.masterRunId;
       // A sentinel with a password tells nothing, but its hello has arrived here.
       if (isOwn) this.hasOwnSentinel ||= isMine || fields?.get('runid') === '' || reply instanceof ReplyError;
       else if (isMine) {
-        const found = { link, masterName, master: `${fields.get('ip')} ${fields.get('port')}` };
         // An order to a second sentinel would begin a second failover.
         const isAtWork = fields.get('flags')?.includes('failover_in_progress') === true;
-        if (isAtWork || this.found === null) this.found = found;
+        const rank = isAtWork ? '' : `${address.host} ${address.port}`;
+        if (this.found === null || rank < this.found.rank)
+          this.found = { link, masterName, master: `${fields.get('ip')} ${fields.get('port')}`, rank };
       }
       answered();
     });

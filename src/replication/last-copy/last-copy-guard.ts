@@ -1,186 +1,436 @@
 /**
- * Saves a dataset to an RDB file before it is replaced or dropped, unless another server is known to have its acknowledged writes.
- * It guards the servers of members and of durable groups. Any other server obeys its operator, as Redis does.
+ * Keeps a full resynchronization from destroying the only copy of data: the dataset is saved to a file first, unless the
+ * master is known to have its writes.
+ *
+ * For members and durable groups the terms are the evidence (coverage.ts). Other servers ask their master for a report before
+ * PSYNC (verdict.ts). If the master has lost the history, they refuse it for as long as a failover may come.
  */
 import type { Timer } from '../../base/platform/platform.js';
-import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
-import { SnapshotFile } from '../../engine/persistence/snapshot/snapshot-file.js';
-import type { SnapshotWalk } from '../../engine/persistence/snapshot/snapshot-walk.js';
 import type { Server } from '../../engine/server/server.js';
-import { coverageOf, type Coverage, type DatasetPlace } from './coverage.js';
+import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
+import { announceChange, type Announcement } from '../hand-over/announcement.js';
+import type { History } from '../history.js';
+import { toOffset } from '../identity.js';
+import type { MasterCheck } from '../replica/handshake.js';
+import { coverageOf, type DatasetPlace } from './coverage.js';
+import { DatasetHistory } from './dataset-history.js';
+import { FailoverWait, type FailoverOutlook } from './failover-wait.js';
+import { formatQuestion, historyOf, type MasterReport } from './master-report.js';
+import { SavedCopies, type Doubt } from './saved-copies.js';
+import type { TailSource } from './tail-copy.js';
+import { judgeResync, type Assignment, type SharedPoint, type Verdict } from './verdict.js';
 
-type Doubt = Exclude<Coverage, 'covered'>;
+/** After a failed save, and after a refusal that has cost the master a snapshot. */
+const RETRY_MS = 5000;
+/** In place of the offset after which the writes are saved. */
+const ALL_DATA = -1;
 
-/** Each kind has its own limit, so that routine files never displace those of an incident. */
-const FILES: Readonly<Record<Doubt, { readonly prefix: string; readonly maxCount: number }>> = {
-  doubtful: { prefix: 'lost-data', maxCount: 3 },
-  unknown: { prefix: 'replaced-data', maxCount: 1 },
-};
-const BUSY_RETRY_MS = 100;
-const FAILURE_RETRY_MS = 5000;
+/** What the guard asks of a cluster node. */
+export interface ShardFacts {
+  /** The dataset is that of a shard which this node has left. */
+  readonly hasOtherShardData: () => boolean;
+  readonly masterId: () => string;
+  readonly failoverOutlook: () => FailoverOutlook;
+}
 
 export interface LastCopyContext {
   readonly server: Server;
   readonly persistence: Persistence;
+  readonly history: History;
+  readonly diskBacklog: DiskBacklog;
+  readonly announcement: () => Announcement;
+  readonly shard: () => ShardFacts | null;
   readonly isDurable: () => boolean;
-  /** The term of the dataset. Unlike its position, it outlasts the server's membership in the group. */
-  readonly term: () => string | undefined;
   /** The place of a log that the server has not loaded; null if its dataset is in memory. */
   readonly unloadedPlace: () => DatasetPlace | null;
   /** The link to the master may connect again. */
   readonly onIdle: () => void;
 }
 
+/** Why this replica does not synchronize. The reason ends with the command that overrides the guard. */
+export interface Blockage {
+  readonly kind: 'lost-history' | 'cannot-save';
+  readonly reason: string;
+}
+
 export class LastCopyGuard {
-  /** A save is running, or is waiting for its turn. Each attempt to synchronize would cost the master a snapshot. */
-  holdsLink = false;
-  /** The count of changes at which the dataset was saved, or was known to be on a live master. */
+  /** Called when the replica begins to refuse its master. */
+  onRefused: () => void = () => undefined;
+  readonly dataset: DatasetHistory;
+  /** This server has been a replica since its start, and is a master now. */
+  isPromoted = false;
+
+  private readonly copies: SavedCopies;
+  private readonly wait: FailoverWait;
+  private isSaving = false;
+  /** This server was promoted during the save, so the file may lack writes. */
+  private isSaveOutdated = false;
+  private retryTimer: Timer | null = null;
+  private saveProblem: string | null = null;
+  /** The count of changes at which the dataset of a member was saved, or was known to be on a live master. */
   private securedAtChange: number | null = null;
-  private timer: Timer | null = null;
+  /** The writes after this offset are in a file, or on a live master. */
+  private securedAfterOffset = Infinity;
+
+  /** The master's answer in the present handshake: null if it has none, undefined if it was not asked. */
+  private report: MasterReport | null | undefined = undefined;
+  private refusal: string | null = null;
+  /** These are described in `OwnDataset`. */
+  private assignment: Assignment = 'same';
+  private hasRefused = false;
+  private isCopy = false;
+  private sourceRunId: string | null = null;
+  private lastStreamMs = -Infinity;
+  /** The dataset came from a master at some time. */
+  private hasCopied = false;
+  /** The master knows none of this dataset's histories. */
+  private isForeign = false;
 
   constructor(private readonly context: LastCopyContext) {
-    context.server.closeListeners.push(() => this.timer?.cancel());
+    const { server, persistence, history, announcement } = context;
+    this.dataset = new DatasetHistory(server, persistence, history, () => this.isPlain);
+    this.copies = new SavedCopies(server, persistence);
+    this.wait = new FailoverWait(server, announcement);
+    server.closeListeners.push(() => this.retryTimer?.cancel());
+    server.config.follow(['data-loss-guards', 'min-replicas-to-acknowledge'], () => {
+      if (!this.isOn) this.endRefusal();
+    });
   }
 
-  /** Whether a snapshot from this source may replace the dataset now. If not, the dataset is being saved. */
+  /** Whether this server checks its master. Durable groups have a stricter rule, and a migration follows any source. */
+  get isOn(): boolean {
+    const { config, administration } = this.context.server;
+    const { values } = config;
+    if (values['min-replicas-to-acknowledge'] !== 0) return false;
+    return administration === null ? values['data-loss-guards'] : values['durable-name'] !== '';
+  }
+
+  /** The replica has the data that its master has lost, and keeps them. */
+  get isRefusing(): boolean {
+    return this.refusal !== null;
+  }
+
+  get blockage(): Blockage | null {
+    const { refusal, saveProblem } = this;
+    if (refusal !== null) return { kind: 'lost-history', reason: this.refusalText(refusal) };
+    if (saveProblem === null || !this.isPlain) return null;
+    return { kind: 'cannot-save', reason: this.saveProblemText(saveProblem) };
+  }
+
+  /** The replica has nothing of its master's dataset. As the master it would erase that dataset when its holder returns. */
+  get lacksDataset(): boolean {
+    if (!this.isOn || this.isRefusing || this.hasCopied) return false;
+    return this.isForeign || this.context.server.keyspace.size === 0;
+  }
+
+  /** The link must not connect, because each attempt to synchronize may cost the master a snapshot. */
+  get holdsLink(): boolean {
+    return this.isSaving || this.retryTimer !== null;
+  }
+
+  /** The check for a new handshake; null without one. @param isHandingOver the master is this server's own successor */
+  beginCheck(isHandingOver: boolean): MasterCheck | null {
+    const { server, history } = this.context;
+    this.report = undefined;
+    if (!this.isOn || isHandingOver) return null;
+    const { isRefusing } = this;
+    return {
+      question: formatQuestion({
+        replid: history.identity.replid,
+        offset: history.offset,
+        runId: server.runId,
+        isRefusing,
+      }),
+      refusal: (report) => {
+        this.report = report;
+        return report === null ? null : this.refusalOf(report);
+      },
+      postponesSync: () => this.report?.process?.isMaster === true && !this.secureAgainst(this.report),
+    };
+  }
+
+  /** Whether a snapshot from this source may replace the dataset now. If not, the link connects again later. */
   allowsReplacement(source: DatasetPlace): boolean {
-    const { persistence, term, unloadedPlace } = this.context;
+    const { persistence, history, unloadedPlace } = this.context;
     const unloaded = unloadedPlace();
     // After a refusal the server loads its log, and the next attempt saves it.
     if (unloaded !== null) return coverageOf(unloaded, source) === 'covered';
-    const coverage = coverageOf({ ...persistence.snapshots.streamPosition(), term: term() }, source);
-    return coverage === 'covered' || this.secure(coverage);
+    if (this.isPlain) return this.allowsPlainReplacement(source);
+    const coverage = coverageOf({ ...persistence.snapshots.streamPosition(), term: history.term }, source);
+    return coverage === 'covered' || this.secureMember(coverage);
   }
 
-  /** The same for a cluster node that leaves its shard. @param isFollowing its master is alive, and so has all of its data */
+  /** The same for the node of a member that leaves its shard. @param isFollowing its master is alive, and so has all of its data */
   allowsLeaving(isFollowing: boolean): boolean {
     if (isFollowing) this.securedAtChange = this.context.server.keyspace.dirty;
-    return this.secure('doubtful');
+    return this.secureMember('doubtful');
   }
 
-  onDatasetReplaced(): void {
-    this.securedAtChange = null;
+  /** This cluster node moves to another shard, and the master that it leaves is alive. */
+  noteLeftWithMaster(): void {
+    this.securedAfterOffset = ALL_DATA;
   }
 
-  private secure(doubt: Doubt): boolean {
-    const { server, isDurable, term } = this.context;
-    const isGuarded = server.administration !== null || (isDurable() && term() !== undefined);
-    if (!isGuarded || server.keyspace.size === 0 || this.securedAtChange === server.keyspace.dirty)
-      return true;
-    if (!this.holdsLink) this.after(0, () => this.save(doubt));
-    this.holdsLink = true;
+  /** An operator has named the present master again. Returns false, and does nothing, unless the guard blocks. */
+  override(): boolean {
+    if (this.blockage === null || !this.isPlain) return false;
+    this.onAssigned('operator');
+    this.context.onIdle();
+    return true;
+  }
+
+  /** The server has loaded its files. */
+  onStarted(hasPosition: boolean): void {
+    const { server, history, persistence } = this.context;
+    this.dataset.onStarted();
+    this.isCopy = server.role === 'replica' && (hasPosition || history.lineage.length > 1);
+    // An empty snapshot may be older than all data. An empty log means that they were deleted.
+    this.hasCopied = this.isCopy && (server.keyspace.size > 0 || persistence.hasFoundLog);
+  }
+
+  /** This server begins to follow a master. `same`: the present one has moved to another address. */
+  onAssigned(assignment: Assignment): void {
+    this.dataset.noteChanges();
+    this.isPromoted = false;
+    if (assignment === 'same') return;
+    // Members send REPLICAOF by themselves.
+    this.assignment = this.context.server.administration === null ? assignment : 'failover';
+    this.isForeign = false;
+    this.endRefusal();
+    if (!this.isPlain) return;
+    this.retryTimer?.cancel();
+    this.retryTimer = this.saveProblem = null;
+  }
+
+  onStreamEnded(lastStreamMs: number): void {
+    this.lastStreamMs = Math.max(this.lastStreamMs, lastStreamMs);
+  }
+
+  /** The dataset is that of the master now. */
+  onSynchronised(): void {
+    this.context.history.addAncestors(this.report?.histories.slice(1) ?? []);
+    this.sourceRunId = this.report?.process?.runId ?? null;
+    this.isCopy = this.hasCopied = true;
+    this.assignment = 'same';
+  }
+
+  onPromoted(): void {
+    this.isPromoted = this.isSaveOutdated = true;
+    this.isCopy = false;
+  }
+
+  /** The present dataset counts as complete and current: it was synchronized or reloaded, or this server was promoted. */
+  onDatasetAccepted(): void {
+    this.securedAtChange = this.saveProblem = null;
+    this.securedAfterOffset = Infinity;
+    this.hasRefused = this.isForeign = false;
+    this.endRefusal();
+  }
+
+  /** The guard is on, and no member decides for this server. */
+  private get isPlain(): boolean {
+    return this.isOn && this.context.server.administration === null;
+  }
+
+  private get keepsFiles(): boolean {
+    const { save, appendonly } = this.context.server.config.values;
+    return save.length > 0 || appendonly;
+  }
+
+  private judge(report: MasterReport): Verdict {
+    const { dataset, context } = this;
+    if (dataset.isEmpty) return { kind: 'covered' };
+    const own = {
+      histories: context.history.lineage,
+      tailAfter: (point: SharedPoint) => dataset.tailAfter(point),
+      keys: dataset.keys,
+      assignment: context.shard()?.hasOtherShardData() === true ? 'operator' : this.assignment,
+      isCopy: this.isCopy,
+      hasChanges: dataset.hasChanges,
+      sourceRunId: this.sourceRunId,
+      awayMs: context.server.steadyNowMs - this.lastStreamMs,
+      hasRefused: this.hasRefused,
+      trustsRestarts: !this.isPlain,
+    };
+    return judgeResync(own, report);
+  }
+
+  /** Returns the text for the log if this replica refuses the master. */
+  private refusalOf(report: MasterReport): string | null {
+    const { server } = this.context;
+    const verdict = this.judge(report);
+    this.isForeign = verdict.kind === 'unknown' || (verdict.kind === 'diverged' && verdict.shared === null);
+    if (verdict.kind !== 'lost') {
+      this.endRefusal();
+      return null;
+    }
+    const wasRefusing = this.isRefusing;
+    const reasonToEnd = this.isPlain ? this.reasonToEndWait(report) : null;
+    if (reasonToEnd !== null) {
+      const fate = this.keepsFiles ? 'saves its data' : 'keeps nothing on disk, so it discards its data';
+      if (wasRefusing) server.log.warning(`${reasonToEnd}. This replica ${fate}, and follows its master.`);
+      this.refusal = null;
+      return null;
+    }
+    this.hasRefused = true;
+    // The first reason stays, because its figures would change with each write to the master.
+    this.refusal ??= verdict.reason;
+    if (!wasRefusing) {
+      announceChange(server.pubsub);
+      this.onRefused();
+    }
+    return this.refusalText(this.refusal);
+  }
+
+  private reasonToEndWait({ process }: MasterReport): string | null {
+    return this.wait.reasonToEnd({
+      masterRunId: process?.runId ?? null,
+      hasBeenLinked: this.lastStreamMs !== -Infinity,
+      canSave: this.keepsFiles,
+      clusterOutlook: this.context.shard()?.failoverOutlook() ?? null,
+    });
+  }
+
+  private endRefusal(): void {
+    this.refusal = null;
+    this.wait.reset();
+  }
+
+  private allowsPlainReplacement({ replid, offset = 0 }: DatasetPlace): boolean {
+    const { report, dataset } = this;
+    if (dataset.isEmpty) return true;
+    // The next handshake asks for the report.
+    if (report === undefined) return false;
+    const announced = historyOf(replid, offset + 1);
+    if (report !== null) {
+      const hasAdvanced = report.histories[0].replid === replid;
+      const histories = hasAdvanced ? [...announced, ...report.histories.slice(1)] : report.histories;
+      return this.secureAgainst({ histories, process: report.process });
+    }
+    // A master that knows only SYNC has no replication id.
+    if (announced.length === 0) return this.secure('unknown', null);
+    const told = { histories: announced, process: null };
+    const wasRefusing = this.isRefusing;
+    const refusal = this.refusalOf(told);
+    if (refusal === null) return this.secureAgainst(told);
+    if (!wasRefusing) this.context.server.log.warning(`Not following this master: ${refusal}`);
+    this.retryLater();
     return false;
   }
 
-  private save(doubt: Doubt): void {
-    const { server, persistence } = this.context;
-    const { snapshots, saving, temporaries } = persistence;
-    const { keyspace, log } = server;
-    if (saving.isBusy || server.suspension.isActive || server.persistenceStatus.loading !== null)
-      return this.after(BUSY_RETRY_MS, () => this.save(doubt));
-    const { dirty, size } = keyspace;
-    const path = this.directory + this.nameFor(doubt);
-    const end = (problem: string | null): void => {
-      if (problem !== null) {
-        log.warning(`The data cannot be saved to ${path}: ${problem}. This server keeps them, and waits.`);
-        return this.after(FAILURE_RETRY_MS, () => this.release());
-      }
-      log.warning(
-        `This server's ${size} keys are about to be replaced, and may have acknowledged writes that no other server has. ` +
-          `They are kept in ${path}.`,
-      );
-      this.securedAtChange = dirty;
-      this.removeOldFiles(doubt, path);
-      this.release();
+  /** Whether the master's dataset may replace this one now. If not, this one is being saved. */
+  private secureAgainst(report: MasterReport): boolean {
+    const verdict = this.judge(report);
+    if (verdict.kind === 'covered') return true;
+    if (verdict.kind === 'lost' || (this.hasRefused && this.assignment === 'operator'))
+      return this.secure('doubtful', null);
+    return this.secure(verdict.kind, verdict.kind === 'diverged' ? verdict.shared : null);
+  }
+
+  private secure(doubt: Doubt, shared: SharedPoint | null): boolean {
+    if (!this.isPlain || !this.keepsFiles || this.securedAfterOffset <= (shared?.offset ?? ALL_DATA))
+      return true;
+    if (this.holdsLink) return false;
+    this.isSaving = true;
+    this.isSaveOutdated = false;
+    const saveSnapshot = (): void =>
+      this.copies.saveSnapshot(doubt, (problem) => this.onSaved(ALL_DATA, problem));
+    const tail = shared === null ? null : this.tailAfter(shared);
+    if (shared === null || tail === null) saveSnapshot();
+    else
+      this.copies.saveTail(tail, shared.offset, (problem) => {
+        if (problem === null) return this.onSaved(shared.offset, null);
+        this.context.server.log.notice(
+          `Saving all data, because the last writes cannot be copied: ${problem}`,
+        );
+        saveSnapshot();
+      });
+    return false;
+  }
+
+  /** Null if neither the backlog nor the AOF reaches back to the point. */
+  private tailAfter(point: SharedPoint): TailSource | null {
+    const { history, diskBacklog } = this.context;
+    const { offset } = point;
+    if (!this.dataset.isInStream(point)) return null;
+    // A replica has no backlog after a restart.
+    if (history.firstOffsetOnDisk() <= offset) history.keepBacklog();
+    const { window, stream } = history;
+    const { backlog, lastDatabase } = stream;
+    if (backlog === null || window === null || offset + 1 < window.first) return null;
+    return {
+      sizeBytes: history.offset - offset,
+      lastDatabase,
+      open: (onReadable, onFailed) =>
+        offset + 1 < backlog.first
+          ? diskBacklog.read(backlog, offset, { onReadable, onFailed, examine: () => undefined })
+          : backlog.open(toOffset(offset + 1)),
     };
-    let isWalking = true;
-    const version = snapshots.ownVersion;
-    const file = new SnapshotFile(
-      server.platform,
-      { path, createTemporary: () => temporaries.create('snapshot') },
-      snapshots.newFrame(version, null),
-      true,
-      {
-        onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
-        onDone: (error) => {
-          const problem = error && systemErrorText(error);
-          if (problem !== null && isWalking) walk.abort(problem);
-          else end(problem);
-        },
-      },
-    );
-    const walk: SnapshotWalk = snapshots.begin(
-      {
-        onBytes: (bytes, from) => file.onBytes(bytes, from),
-        onComplete: () => {
-          isWalking = false;
-          file.onComplete();
-        },
-        onAborted: (reason) => {
-          file.onAborted();
-          end(reason);
-        },
-      },
-      version,
-    );
   }
 
-  /** A dataset that is saved again after a restart gets its former name, so that it displaces no other one. */
-  private nameFor(doubt: Doubt): string {
-    const { server, persistence } = this.context;
-    const position = persistence.snapshots.streamPosition();
-    const identity =
-      position === null ? server.runId.slice(0, 8) : `${position.replid.slice(0, 8)}-${position.offset}`;
-    const files = this.filesOf(doubt);
-    const same = position === null ? undefined : files.find(({ name }) => name.endsWith(`-${identity}.rdb`));
-    return same?.name ?? `${FILES[doubt].prefix}-${(files.at(0)?.number ?? 0) + 1}-${identity}.rdb`;
+  private onSaved(offset: number, problem: string | null): void {
+    const { server } = this.context;
+    const isOrdered = this.assignment === 'operator';
+    if (problem !== null && !isOrdered) return this.onSaveFailed(problem, this.saveProblemText(problem));
+    if (problem !== null) server.log.warning(`${problem}. They are replaced, as the operator has ordered.`);
+    if (!this.isSaveOutdated) this.securedAfterOffset = offset;
+    this.saveProblem = null;
+    this.release();
   }
 
-  /** The newest comes first. */
-  private filesOf(doubt: Doubt): { readonly name: string; readonly number: number }[] {
-    const pattern = new RegExp(`^${FILES[doubt].prefix}-(\\d+)-[\\w-]+\\.rdb$`);
-    const names = this.attempt('list', () =>
-      this.context.server.platform.disk.listDirectorySync(this.directory),
-    );
-    return (names ?? [])
-      .filter((name) => pattern.test(name))
-      .map((name) => ({ name, number: Number(pattern.exec(name)?.[1]) }))
-      .sort((a, b) => b.number - a.number);
+  private secureMember(doubt: Doubt): boolean {
+    const { server, history, isDurable } = this.context;
+    const { keyspace } = server;
+    const isGuarded = server.administration !== null || (isDurable() && history.term !== undefined);
+    if (!isGuarded || keyspace.size === 0 || this.securedAtChange === keyspace.dirty) return true;
+    if (this.holdsLink) return false;
+    this.isSaving = true;
+    const { dirty } = keyspace;
+    this.copies.saveSnapshot(doubt, (problem) => {
+      if (problem !== null)
+        return this.onSaveFailed(problem, `${problem}. This server keeps them, and waits.`);
+      this.securedAtChange = dirty;
+      this.release();
+    });
+    return false;
   }
 
-  private removeOldFiles(doubt: Doubt, savedPath: string): void {
-    const { platform, log } = this.context.server;
-    const others = this.filesOf(doubt)
-      .map(({ name }) => this.directory + name)
-      .filter((path) => path !== savedPath);
-    for (const path of others.slice(FILES[doubt].maxCount - 1)) {
-      log.warning(`Deleting ${path}, because the limit for such files is ${FILES[doubt].maxCount}.`);
-      this.attempt('remove', () => platform.disk.unlinkSync(path));
-    }
+  private onSaveFailed(problem: string, logText: string): void {
+    this.context.server.log.warning(logText);
+    this.saveProblem = problem;
+    this.isSaving = false;
+    this.retryLater();
   }
 
-  private attempt<Result>(verb: string, work: () => Result): Result | null {
-    try {
-      return work();
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-      this.context.server.log.warning(`Cannot ${verb} files in ${this.directory}: ${systemErrorText(error)}`);
-      return null;
-    }
-  }
-
-  private get directory(): string {
-    return this.context.persistence.aof.directory.inDataDirectory('');
-  }
-
-  private after(delayMs: number, work: () => void): void {
-    this.timer = this.context.server.platform.timers.after(delayMs, work);
+  private retryLater(): void {
+    this.retryTimer ??= this.context.server.platform.timers.after(RETRY_MS, () => {
+      this.retryTimer = null;
+      this.release();
+    });
   }
 
   private release(): void {
-    this.holdsLink = false;
+    this.isSaving = false;
     this.context.server.beginTurn();
     this.context.onIdle();
+  }
+
+  private refusalText(reason: string): string {
+    const wait = `${reason}. This replica keeps its data, and waits for a failover`;
+    return this.isPlain ? `${wait}. To follow the master instead, send ${this.overridingCommand}` : wait;
+  }
+
+  private saveProblemText(problem: string): string {
+    return `${problem}. This server keeps them, and waits. To discard them, send ${this.overridingCommand}`;
+  }
+
+  private get overridingCommand(): string {
+    const { server, shard } = this.context;
+    const { replicaof } = server.config.values;
+    const masterId = shard()?.masterId();
+    return masterId === undefined
+      ? `REPLICAOF ${replicaof?.host} ${replicaof?.port}`
+      : `CLUSTER REPLICATE ${masterId}`;
   }
 }

@@ -5,8 +5,10 @@
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { OWN_USER_PREFIX } from '../../base/resp/observers.js';
+import { infoFields } from '../../client/info.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
+import { parseReport, reportInInfo, type MasterReport } from '../last-copy/master-report.js';
 import { ALL_DIALECTS_CAPABILITY, SHARED_MARKS_CAPABILITY } from '../master/replica-kind.js';
 
 export interface HandshakeOptions {
@@ -51,12 +53,13 @@ export interface GroupIntroduction {
   readonly refusal: (reply: string | null) => string | null;
 }
 
-/** How a replica finds out whether its master has lost its data. */
+/** How a replica finds out whether its master has its data (last-copy/). */
 export interface MasterCheck {
-  /** The replication id and the offset of this replica. */
-  readonly position: string;
-  /** As in {@link GroupIntroduction}. */
-  readonly refusal: (reply: string | null) => string | null;
+  readonly question: string;
+  /** Returns the reason against this master, or null. @param report null if the master tells nothing */
+  readonly refusal: (report: MasterReport | null) => string | null;
+  /** Asked when the master has passed all other checks. Returns true if this attempt is to end. */
+  readonly postponesSync: () => boolean;
 }
 
 /** How a member of a durable group finds out whether it must go back before PSYNC (rewind/). */
@@ -112,6 +115,7 @@ type Expected =
   | 'group'
   | 'history'
   | 'origin'
+  | 'info'
   | 'catch-up'
   | 'psync';
 
@@ -121,6 +125,7 @@ const GROUP_REPLY = '+GROUP ';
 const ORIGIN_REPLY = '+ORIGIN ';
 /** The same for REPLCONF NODE-ID. */
 const NODE_REPLY = '+NODE ';
+const MAX_INFO_BYTES = 1024 * 1024;
 const OTHER_NODE = 'Not following this master: another node has its address now';
 
 export class Handshake {
@@ -129,6 +134,10 @@ export class Handshake {
   /** `untold`: the master does not know REPLCONF NODE-ID. */
   private identity: MasterIdentity | 'untold' = 'master';
   private historyReply = '';
+  /** The master has no report of its dataset, as a stock one. */
+  private needsInfo = false;
+  /** The reply to INFO while it arrives. */
+  private info: { text: string; leftBytes: number } | null = null;
 
   constructor(
     private readonly options: HandshakeOptions,
@@ -148,8 +157,10 @@ export class Handshake {
 
   /** Handles one line from the master, without its line end. Empty lines are keepalives. */
   receive(line: string): HandshakeStep {
-    if (line === '') return WAIT;
     const step = this.expected[0];
+    if (line === '' && (step !== 'info' || this.info === null)) return WAIT;
+    if (line.startsWith('-LOADING') && (step === 'stock-node' || step === 'group' || step === 'origin'))
+      return this.giveUp(`Master is not ready: ${line}`, 'notice');
     switch (step) {
       case 'pong':
         return this.receivePong(line);
@@ -168,12 +179,14 @@ export class Handshake {
       case 'stock-node':
         return this.receiveMyId(line);
       case 'group':
-        return this.judge(line, GROUP_REPLY, this.options.group);
+        return this.receiveGroup(line);
       case 'history':
         this.historyReply = line.slice(1);
         return this.proceed();
       case 'origin':
-        return this.judge(line, ORIGIN_REPLY, this.options.check);
+        return this.receiveOrigin(line);
+      case 'info':
+        return this.receiveInfo(line);
       case 'catch-up':
         return line === '+OK'
           ? this.proceed()
@@ -218,7 +231,7 @@ export class Handshake {
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (history) add('history', ['REPLCONF', 'history', history.memberId]);
-    if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
+    if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.question]);
     if (catchUp !== undefined) add('catch-up', ['REPLCONF', 'catch-up', `${catchUp.term} ${catchUp.offset}`]);
     return { kind: 'send', commands };
   }
@@ -232,17 +245,44 @@ export class Handshake {
   /** The reply to CLUSTER MYID. A master that does not allow that command is trusted, as by Redis. */
   private receiveMyId(line: string): HandshakeStep {
     if (line.startsWith('$')) return WAIT;
-    if (line.startsWith('-LOADING')) return this.giveUp(`Master is not ready: ${line}`, 'notice');
     if (!line.startsWith('-') || line.includes('cluster support disabled')) return this.receiveNodeId(line);
     this.identity = 'master';
     return this.proceed();
   }
 
-  /** Asks a part of this server whether it may follow a master that describes itself in this way. */
-  private judge(line: string, beginning: string, judge: Pick<MasterCheck, 'refusal'> | null): HandshakeStep {
-    if (line.startsWith('-LOADING')) return this.giveUp(`Master is not ready: ${line}`, 'notice');
-    const reply = line.startsWith(beginning) ? line.slice(beginning.length) : null;
-    const refusal = judge?.refusal(reply) ?? null;
+  private receiveGroup(line: string): HandshakeStep {
+    const reply = line.startsWith(GROUP_REPLY) ? line.slice(GROUP_REPLY.length) : null;
+    return this.proceedUnless(this.options.group?.refusal(reply) ?? null);
+  }
+
+  private receiveOrigin(line: string): HandshakeStep {
+    const report = line.startsWith(ORIGIN_REPLY) ? parseReport(line.slice(ORIGIN_REPLY.length)) : null;
+    this.needsInfo = report === null;
+    return report === null ? this.proceed() : this.judge(report);
+  }
+
+  /** An ACL may deny INFO. The check then has only the reply to PSYNC. */
+  private receiveInfo(line: string): HandshakeStep {
+    if (this.info === null) {
+      const leftBytes = line.startsWith('$') ? parseSafeInteger(line.slice(1)) : NaN;
+      if (!(leftBytes > 0 && leftBytes <= MAX_INFO_BYTES)) return this.judge(null);
+      this.info = { text: '', leftBytes };
+      return WAIT;
+    }
+    this.info.text += `${line}\r\n`;
+    this.info.leftBytes -= line.length + 2;
+    if (this.info.leftBytes > 0) return WAIT;
+    const fields = infoFields(this.info.text);
+    if (fields.get('loading') === '1')
+      return this.giveUp('Master is not ready: it is loading its data', 'notice');
+    return this.judge(reportInInfo(fields));
+  }
+
+  private judge(report: MasterReport | null): HandshakeStep {
+    return this.proceedUnless(this.options.check?.refusal(report) ?? null);
+  }
+
+  private proceedUnless(refusal: string | null): HandshakeStep {
     return refusal === null ? this.proceed() : this.giveUp(`Not following this master: ${refusal}`);
   }
 
@@ -253,7 +293,14 @@ export class Handshake {
       this.expected = ['stock-node'];
       return { kind: 'send', commands: [['CLUSTER', 'MYID']] };
     }
+    if (this.needsInfo) {
+      this.needsInfo = false;
+      this.expected = ['info'];
+      return { kind: 'send', commands: [['INFO']] };
+    }
     if (this.identity !== 'master') return this.giveUp(OTHER_NODE);
+    if (this.options.check?.postponesSync() === true)
+      return this.giveUp('The master may lack writes of this server. Saving them first.', 'notice');
     if (this.options.history?.postponesSync(this.historyReply) === true)
       return this.giveUp(
         "The master cannot continue from this server's position. Looking for an earlier one.",

@@ -15,12 +15,7 @@ import type {
   SnapshotLoadListener,
   SnapshotLoadResult,
 } from './snapshot-load.js';
-import {
-  isSameHistory as isSame,
-  type GroupIntroduction,
-  type HandshakeOptions,
-  type MasterCheck,
-} from './handshake.js';
+import { isSameHistory as isSame, type GroupIntroduction, type HandshakeOptions } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
 import type { LastCopyGuard } from '../last-copy/last-copy-guard.js';
@@ -76,8 +71,6 @@ export interface ReplicaRoleContext {
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: (localHost: string) => GroupIntroduction | null;
   readonly acknowledging: () => AcknowledgingMember;
-  /** Asks whether the master has lost its data; null without a reason to ask. */
-  readonly check: () => MasterCheck | null;
   readonly judgeNode: HandshakeOptions['judgeNode'];
   readonly nodeId?: HandshakeOptions['nodeId'];
 }
@@ -175,7 +168,7 @@ export class ReplicaRole implements LinkOwner {
   /** Closes the link to the master. The dataset and the history do not change. */
   close(): void {
     this.link.applier?.finish();
-    this.resumePoint = this.currentResumePoint;
+    if (this.link.applier !== null) this.noteStreamEnd(this.link.applier);
     this.link.close();
   }
 
@@ -197,7 +190,7 @@ export class ReplicaRole implements LinkOwner {
     return {
       ...common,
       group: this.context.group(localHost),
-      check: isHandingOver() ? null : this.context.check(),
+      check: this.context.lastCopy.beginCheck(isHandingOver()),
       history: isHandingOver() || this.needsSnapshot ? null : this.rewind.question(common.resumeFrom),
       judgeNode: this.context.judgeNode,
       nodeId: this.context.nodeId,
@@ -252,6 +245,7 @@ export class ReplicaRole implements LinkOwner {
     const { history, server, resumeLog } = this.context;
     history.adopt(position, START);
     history.term = result.term;
+    this.context.lastCopy.dataset.onReplaced();
     server.replicationOffset = history.offset;
     const databaseIndex = position === null ? 0 : result.streamDatabase;
     // The log begins with this position.
@@ -262,7 +256,13 @@ export class ReplicaRole implements LinkOwner {
 
   onStreamLost(applier: StreamApplier): void {
     this.context.server.log.notice('Caching the disconnected master state.');
-    this.resumePoint = { databaseIndex: applier.databaseIndex };
+    this.noteStreamEnd(applier);
+  }
+
+  private noteStreamEnd({ databaseIndex }: StreamApplier): void {
+    this.resumePoint = { databaseIndex };
+    this.context.history.stream.lastDatabase = databaseIndex;
+    this.context.lastCopy.onStreamEnded(this.link.lastStreamMs);
   }
 
   private applierAt(offset: Offset, databaseIndex: number, connection: Connection): StreamApplier {

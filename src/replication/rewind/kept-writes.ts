@@ -46,7 +46,13 @@ export function keepWrites(
   });
 }
 
-function removeOldFiles({ platform: { disk }, log }: Server, directory: string, newest: string): void {
+/** Outside a durable group there are no terms, so the files are numbered. */
+export function nextRewoundWritesName(names: readonly string[], offset: number): string {
+  const last = names.reduce((max, name) => Math.max(max, Number(ROUTINE_FILE.exec(name)?.[1] ?? 0)), 0);
+  return `rewound-writes-${last + 1}-${offset}.aof`;
+}
+
+export function removeOldFiles({ platform: { disk }, log }: Server, directory: string, newest: string): void {
   const ageRank = (name: string): number =>
     name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]);
   try {

@@ -4,8 +4,9 @@ import { DECIDERS, type Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import { LostInstances } from '../../../src/sentinel/lost-instances.js';
-import { MasterGuard } from '../../../src/replication/replica/master-guard.js';
-import { DatasetRecord } from '../../../src/replication/dataset-record.js';
+import { LastCopyGuard } from '../../../src/replication/last-copy/last-copy-guard.js';
+import type { MasterReport } from '../../../src/replication/last-copy/master-report.js';
+import type { Verdict } from '../../../src/replication/last-copy/verdict.js';
 import {
   at,
   clusterScenario,
@@ -17,7 +18,7 @@ import { testMutations } from './mutation.js';
 import { patch, patchGetter, type Patch } from './patch.js';
 
 function copyEverything(): Patch[] {
-  return patch(MasterGuard, 'judge' as never, () => (() => null) as never);
+  return patch(LastCopyGuard, 'judge' as never, () => (() => ({ kind: 'covered' })) as never);
 }
 
 /** The replica in the preferred zone is cut off from the master a second before that dies. */
@@ -69,16 +70,15 @@ function secondEmptyStart(seed: string): Plan {
 
 testMutations([
   {
-    name: 'a master that has come back empty takes its new log for the old data',
+    name: 'a master that has come back empty counts as one that knows the history after its second start',
     apply: () =>
       patch(
-        DatasetRecord,
-        'begin',
-        (original) =>
-          function (this: DatasetRecord, isEmpty, hasFoundLog) {
-            original.call(this, isEmpty, hasFoundLog);
-            if (hasFoundLog) this.noteCopied(null);
-          },
+        LastCopyGuard,
+        'judge' as never,
+        (original: (report: MasterReport) => Verdict) =>
+          function (this: LastCopyGuard, report: MasterReport) {
+            return report.process?.hasLoadedLog === true ? { kind: 'covered' } : original.call(this, report);
+          } as never,
       ),
     plan: secondEmptyStart,
     rules: ['empty-master'],

@@ -22,7 +22,7 @@ export const replicationDirectives = {
   'replica-announce-port': integer({ default: 0, min: 0, max: 65535, alias: 'slave-announce-port' }),
   'replica-announced': yesNo(true),
   'data-loss-guards': yesNo(true),
-  'replica-refuse-empty-master': yesNo(false),
+  'replica-refuse-empty-master': yesNo(false, { effect: 'none' }),
   'replica-ignore-maxmemory': yesNo(true, { alias: 'slave-ignore-maxmemory' }),
   'replica-lazy-flush': yesNo(false, { alias: 'slave-lazy-flush', effect: 'none' }),
   'replica-ignore-disk-write-errors': yesNo(false),

@@ -18,6 +18,7 @@ import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
 import {
+  HISTORIES_FIELD,
   KEEPS_EXPIRED_FIELD,
   MIGRATION_FIELD,
   MOVE_FIELDS,
@@ -118,7 +119,10 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB age ${ageSeconds} seconds`);
     } else if (name === 'used-mem') {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
-    } else if (MOVE_FIELDS.includes(name) || name === SESSIONS_FIELD || name === MIGRATION_FIELD) {
+    } else if (
+      MOVE_FIELDS.includes(name) ||
+      [SESSIONS_FIELD, MIGRATION_FIELD, HISTORIES_FIELD].includes(name)
+    ) {
       this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {
       this.log.notice(`RDB '${name}': ${value}`);

@@ -76,6 +76,8 @@ export const OPEN_IMPORTS_FIELD = 'slot-imports';
 export const SESSIONS_FIELD = 'sessions';
 /** A field of Vedette: the record of `vedette migrate`. */
 export const MIGRATION_FIELD = 'migration';
+/** A field of Vedette: the replication histories whose writes the dataset has. */
+export const HISTORIES_FIELD = 'repl-histories';
 /** A field of Vedette: a migration's next writes may need the expired keys. */
 export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 

@@ -1,0 +1,115 @@
+/**
+ * The facts about this server's own dataset that a verdict needs: which histories it has, and where it last changed.
+ *
+ * Snapshots store the histories, because PSYNC's single id does not outlast FLUSHALL, a freed backlog or a second restart.
+ */
+import { Request } from '../../base/resp/request.js';
+import type { Persistence } from '../../engine/persistence/persistence.js';
+import { HISTORIES_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import type { Server } from '../../engine/server/server.js';
+import type { History } from '../history.js';
+import { forksOf, toOffset, type PreviousHistory } from '../identity.js';
+import { formatHistories, historyOf, parseHistories, type KeyCounts } from './master-report.js';
+import { kindOfCommand } from './stream-commands.js';
+import type { SharedPoint, Tail } from './verdict.js';
+
+export class DatasetHistory {
+  /** The dataset has changed since it was loaded or copied. */
+  private isChanged = false;
+  private changeCount = 0;
+  /** No change lies after this offset. Infinity: the stream has not counted the last one. */
+  private changedUpTo = 0;
+  /** The dataset is still exactly at this end of an ancestor. */
+  private loadedAncestor: PreviousHistory | null = null;
+
+  /** @param isStored whether snapshots get the histories */
+  constructor(
+    private readonly server: Server,
+    private readonly persistence: Persistence,
+    private readonly history: History,
+    isStored: () => boolean,
+  ) {
+    server.cronTasks.push(() => this.noteChanges());
+    persistence.snapshots.ownFields.set(HISTORIES_FIELD, () => {
+      const hasPosition = persistence.snapshots.streamPosition() !== null;
+      return isStored() ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
+    });
+  }
+
+  get hasChanges(): boolean {
+    this.noteChanges();
+    return this.isChanged;
+  }
+
+  get keys(): KeyCounts {
+    const { databases, size } = this.server.keyspace;
+    return {
+      total: size,
+      persistent: databases.reduce((rest, { expiringSize }) => rest - expiringSize, size),
+    };
+  }
+
+  get isEmpty(): boolean {
+    return this.server.keyspace.size === 0 && this.persistence.snapshots.functions.length === 0;
+  }
+
+  /** The server has loaded its files, and has taken their position if it can resume from it. */
+  onStarted(): void {
+    const { lastLoadedPosition: last, loadedEnding, isLoadedAhead } = this.persistence.aof;
+    const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
+    const stored = parseHistories(this.server.keyspace.loadedFields.get(HISTORIES_FIELD) ?? '');
+    this.history.addAncestors([...logged, ...this.history.forksBefore(last?.replid ?? ''), ...stored]);
+    this.onReplaced();
+    if (loadedEnding !== 'unplaced' && !isLoadedAhead) this.loadedAncestor = logged.at(0) ?? null;
+  }
+
+  onReplaced(): void {
+    this.server.keyspace.loadedFields.delete(HISTORIES_FIELD);
+    this.isChanged = false;
+    this.changeCount = this.server.keyspace.dirty;
+    this.changedUpTo = this.history.offset;
+    this.loadedAncestor = null;
+  }
+
+  tailAfter(point: SharedPoint): Tail {
+    const { history, loadedAncestor } = this;
+    this.noteChanges();
+    if (!this.isInStream(point)) {
+      const { replid } = history.lineage[point.ownIndex];
+      const isExact = !this.isChanged && loadedAncestor?.replid === replid;
+      return isExact && point.offset + 1 >= loadedAncestor.end ? 'none' : 'unknown';
+    }
+    if (point.offset >= this.changedUpTo) return 'none';
+    return this.tailInBacklog(point.offset) ?? (this.isChanged ? 'writes' : 'unknown');
+  }
+
+  /** Whether the stream leads from the point to the present dataset without a gap. */
+  isInStream({ ownIndex }: SharedPoint): boolean {
+    return ownIndex <= forksOf(this.history.identity).length && this.changedUpTo !== Infinity;
+  }
+
+  /** Null if the backlog does not reach back to the offset. */
+  private tailInBacklog(offset: number): Tail | null {
+    const { backlog } = this.history.stream;
+    if (backlog === null || offset + 1 < backlog.first || offset > backlog.offset) return null;
+    const cursor = backlog.open(toOffset(offset + 1));
+    const request = new Request();
+    while (cursor.pendingBytes > 0 && cursor.locate(request, cursor.pendingBytes)) {
+      if (kindOfCommand(request) === 'write') break;
+      cursor.skip(request.end - request.start);
+    }
+    const hasWrites = cursor.pendingBytes > 0;
+    cursor.close();
+    return hasWrites ? 'writes' : 'none';
+  }
+
+  /** Runs periodically and before a demotion, so that the path of a write has nothing to do. */
+  noteChanges(): void {
+    const { server, history } = this;
+    if (server.keyspace.dirty === this.changeCount) return;
+    this.changeCount = server.keyspace.dirty;
+    this.isChanged = true;
+    if (history.stream.backlog !== null) this.changedUpTo = history.offset;
+    else if (server.role === 'master') this.changedUpTo = Infinity;
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * How long a replica that refuses its master waits for a failover. Stock sentinels do not notice the refusal, so the replica
+ * asks one of them for SENTINEL FAILOVER.
+ */
+import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
+import type { Server } from '../../engine/server/server.js';
+import type { Announcement } from '../hand-over/announcement.js';
+import { Sentinels } from '../hand-over/sentinels.js';
+
+/**
+ * `possible`: sentinels or voters can replace the master, or may do so when more of them are back. `impossible`: they exist,
+ * but will not promote this replica. `none`: nothing that fails over has shown itself.
+ */
+export type FailoverOutlook = 'possible' | 'impossible' | 'none';
+
+/** Sentinels that watch a group show themselves to a replica within this time. */
+const HELLO_MS = 3000;
+/** After a cold start the sentinels may come later than the servers. Another replica may be about to take over, too. */
+const PATIENCE_MS = 15_000;
+/** Clients write to the master meanwhile, and a late failover would discard all that. */
+const MAX_WAIT_MS = 300_000;
+const ASK_AGAIN_MS = 3000;
+
+export interface WaitFacts {
+  /** The run id of the refused master; null if it is not known. */
+  readonly masterRunId: string | null;
+  /** This process has had a master's stream, and with it the hello messages of any sentinels. */
+  readonly hasBeenLinked: boolean;
+  readonly canSave: boolean;
+  /** Null outside a cluster. */
+  readonly clusterOutlook: FailoverOutlook | null;
+}
+
+export class FailoverWait {
+  private sinceMs: number | null = null;
+  private inquiry: { readonly sentinels: Sentinels; readonly sinceMs: number } | null = null;
+  private hasOrdered = false;
+  /** When the sentinels first turned out to be stock ones that take no order. */
+  private inertSinceMs: number | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly announcement: () => Announcement,
+  ) {
+    server.closeListeners.push(() => this.reset());
+  }
+
+  /** Called for each refusal, which the link repeats every second. Returns why the wait is over; null while it goes on. */
+  reasonToEnd(facts: WaitFacts): string | null {
+    const nowMs = this.server.steadyNowMs;
+    const waitedMs = nowMs - (this.sinceMs ??= nowMs);
+    switch (facts.clusterOutlook ?? this.sentinelOutlook(facts.masterRunId, nowMs)) {
+      case 'none':
+        return waitedMs < (facts.hasBeenLinked ? HELLO_MS : PATIENCE_MS)
+          ? null
+          : 'No sentinel watches this server';
+      case 'impossible':
+        return waitedMs < PATIENCE_MS ? null : 'No failover can promote this replica';
+      case 'possible':
+        // Without a file the data would be gone for good, although a failover may still come.
+        return waitedMs < MAX_WAIT_MS || !facts.canSave
+          ? null
+          : `No failover has come in ${MAX_WAIT_MS / 1000} seconds`;
+    }
+  }
+
+  reset(): void {
+    this.inquiry?.sentinels.close();
+    this.inquiry = this.sinceMs = this.inertSinceMs = null;
+  }
+
+  private sentinelOutlook(masterRunId: string | null, nowMs: number): FailoverOutlook {
+    const { server, inquiry } = this;
+    const announcement = this.announcement();
+    if (!announcement.hasHeardSentinel && server.pubsub.countSubscribers(HELLO_CHANNEL) === 0) return 'none';
+    if (server.config.values['replica-priority'] === 0) return 'impossible';
+    if (inquiry === null || nowMs - inquiry.sinceMs >= ASK_AGAIN_MS) {
+      inquiry?.sentinels.close();
+      this.hasOrdered = false;
+      const sentinels = new Sentinels(
+        server,
+        announcement.sentinels,
+        () => this.orderFailover(),
+        masterRunId ?? '',
+      );
+      this.inquiry = { sentinels, sinceMs: nowMs };
+    }
+    return this.inertSinceMs !== null && nowMs - this.inertSinceMs >= PATIENCE_MS ? 'impossible' : 'possible';
+  }
+
+  private orderFailover(): void {
+    const { inquiry, server } = this;
+    if (inquiry === null || this.hasOrdered) return;
+    const { sentinels, sinceMs } = inquiry;
+    if (!sentinels.isSettled(server.steadyNowMs - sinceMs)) return;
+    if (!sentinels.takeOrder) {
+      this.inertSinceMs = sentinels.needOrder ? (this.inertSinceMs ?? sinceMs) : null;
+      return;
+    }
+    // Vedette's sentinels act by themselves, unless they are too few for the quorum.
+    if (!sentinels.needOrder && server.steadyNowMs - (this.sinceMs ?? sinceMs) < PATIENCE_MS) return;
+    this.hasOrdered = true;
+    // The order needs no votes, so in a minority it could compete with a failover of the majority.
+    sentinels.checkQuorum((hasQuorum) => {
+      if (!hasQuorum) return void (this.inertSinceMs = null);
+      server.log.notice('Asking a sentinel for SENTINEL FAILOVER, so that the data stay in the group.');
+      sentinels.orderFailover((outcome) => {
+        if (typeof outcome !== 'string') return;
+        server.log.warning(`The sentinel does not fail over: ${outcome}`);
+        this.inertSinceMs ??= sinceMs;
+      });
+    });
+  }
+}

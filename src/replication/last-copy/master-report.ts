@@ -1,0 +1,121 @@
+/** What a replica learns about its master's dataset before PSYNC, and the texts in which it travels. Pure. */
+import { fieldsOfValue, type InfoFields } from '../../client/info.js';
+import { parseJsonObject } from '../../failover/durable/json-object.js';
+import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
+
+export interface KeyCounts {
+  readonly total: number;
+  /** Without a time to live. Only a write removes those. */
+  readonly persistent: number;
+}
+
+export interface MasterProcess {
+  readonly runId: string;
+  readonly uptimeMs: number;
+  /** False for a replica that passes the stream on. */
+  readonly isMaster: boolean;
+  /** It has been a replica since its start. Null: INFO does not tell a promotion from a restart. */
+  readonly isPromoted: boolean | null;
+  /** Its dataset may come from an AOF, in which stock servers keep no replication id. */
+  readonly hasLoadedLog: boolean;
+  /** Its dataset has changed since its start. */
+  readonly hasChanges: boolean;
+  readonly keys: KeyCounts;
+}
+
+export interface MasterReport {
+  /** The present history, then those that it continues. */
+  readonly histories: readonly PreviousHistory[];
+  /** Null if the master has told nothing but its reply to PSYNC. */
+  readonly process: MasterProcess | null;
+}
+
+export function formatHistories(histories: readonly PreviousHistory[]): string {
+  return histories.map(({ replid, end }) => `${replid}:${end}`).join();
+}
+
+/** Leaves out what {@link formatHistories} does not write. */
+export function parseHistories(text: string): PreviousHistory[] {
+  return text.split(',').flatMap((entry) => {
+    const [id, end] = entry.split(':');
+    return historyOf(id, Number(end));
+  });
+}
+
+/** An empty list if the id or the offset is not valid. */
+export function historyOf(id: string | undefined, end: number): PreviousHistory[] {
+  const replid = id === NO_REPLICATION_ID ? null : parseReplicationId(id ?? '');
+  return replid !== null && Number.isSafeInteger(end) && end > 0 ? [{ replid, end: end as Offset }] : [];
+}
+
+/** The reply to REPLCONF DATASET-ORIGIN. */
+export function formatReport(histories: readonly PreviousHistory[], process: MasterProcess): string {
+  const { keys, ...facts } = process;
+  return JSON.stringify({ histories: formatHistories(histories), ...facts, ...keys });
+}
+
+/** Null for any text that {@link formatReport} does not write. */
+export function parseReport(text: string): MasterReport | null {
+  const fields = parseJsonObject(text) ?? {};
+  const { runId, uptimeMs, total, persistent } = fields;
+  const histories = typeof fields.histories === 'string' ? parseHistories(fields.histories) : [];
+  if (histories.length === 0 || typeof runId !== 'string' || typeof uptimeMs !== 'number') return null;
+  if (typeof total !== 'number' || typeof persistent !== 'number') return null;
+  return {
+    histories,
+    process: {
+      runId,
+      uptimeMs,
+      isMaster: fields.isMaster === true,
+      isPromoted: fields.isPromoted === true,
+      hasLoadedLog: fields.hasLoadedLog === true,
+      hasChanges: fields.hasChanges === true,
+      keys: { total, persistent },
+    },
+  };
+}
+
+/** The report of a stock server. Null if its INFO lacks the fields. */
+export function reportInInfo(info: InfoFields): MasterReport | null {
+  const number = (name: string): number => Number(info.get(name));
+  const present = historyOf(info.get('master_replid'), number('master_repl_offset') + 1);
+  const runId = info.get('run_id');
+  if (present.length === 0 || runId === undefined) return null;
+  const keys = { total: 0, persistent: 0 };
+  for (const [name, value] of info) {
+    if (!/^db\d+$/.test(name)) continue;
+    const counts = fieldsOfValue(value);
+    keys.total += Number(counts.get('keys'));
+    keys.persistent += Number(counts.get('keys')) - Number(counts.get('expires'));
+  }
+  return {
+    histories: [...present, ...historyOf(info.get('master_replid2'), number('second_repl_offset'))],
+    process: {
+      runId,
+      uptimeMs: number('uptime_in_seconds') * 1000,
+      isMaster: info.get('role') === 'master',
+      isPromoted: null,
+      hasLoadedLog: number('aof_enabled') === 1,
+      hasChanges: number('rdb_changes_since_last_save') > 0 || number('rdb_saves') > 0,
+      keys,
+    },
+  };
+}
+
+/** What a replica says about itself when it asks for the report. */
+export interface Question {
+  readonly replid: string;
+  readonly offset: number;
+  readonly runId: string;
+  /** Null from release 0.6.0, which cannot read a report. */
+  readonly isRefusing: boolean | null;
+}
+
+export function formatQuestion({ replid, offset, runId, isRefusing }: Question): string {
+  return `${replid}:${offset}:${runId}:${isRefusing === true ? 'refusing' : 'asking'}`;
+}
+
+export function parseQuestion(text: string): Question {
+  const [replid = '', offset = '', runId = '', state = ''] = text.split(':');
+  return { replid, offset: Number(offset), runId, isRefusing: state === '' ? null : state === 'refusing' };
+}

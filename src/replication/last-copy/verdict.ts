@@ -1,0 +1,161 @@
+/**
+ * What a full resynchronization would do to the dataset of a server outside a durable group. Pure.
+ *
+ * Replication ids and offsets show which writes the master lacks. They do not show why. After a failover the group has
+ * chosen the master, and the replica must follow it. After a restart nobody has chosen the shorter history, and a failover
+ * can still keep the longer one. A refusal causes that failover, so a replica that is merely stale must not refuse.
+ */
+import type { PreviousHistory } from '../identity.js';
+import type { KeyCounts, MasterProcess, MasterReport } from './master-report.js';
+
+/** Replicas connect again within this time. A master that has served for longer without one has the data that clients expect. */
+export const RETURN_MS = 60_000;
+/** INFO gives the uptime in whole seconds. */
+const UPTIME_ERROR_MS = 1000;
+/** The PINGs and hello messages by which the files of an idle master and its replica can differ. */
+const HEARTBEATS_BYTES = 8192;
+
+/** Who has named the master. `same`: the dataset came from its address, or the configuration names it. */
+export type Assignment = 'same' | 'failover' | 'operator';
+
+/** The last position that two datasets have in common. */
+export interface SharedPoint {
+  readonly offset: number;
+  /** The place of its history in each server's list. */
+  readonly ownIndex: number;
+  readonly masterIndex: number;
+}
+
+/** Whether the dataset has changed after a position. */
+export type Tail = 'none' | 'writes' | 'unknown';
+
+export interface OwnDataset {
+  /** As {@link MasterReport.histories}. */
+  readonly histories: readonly PreviousHistory[];
+  readonly tailAfter: (point: SharedPoint) => Tail;
+  readonly keys: KeyCounts;
+  readonly assignment: Assignment;
+  /** It was copied from a master, and this server has been a replica since. */
+  readonly isCopy: boolean;
+  /** It has changed since it was copied or loaded. */
+  readonly hasChanges: boolean;
+  /** The run id of the master with which it was last synchronized. */
+  readonly sourceRunId: string | null;
+  /** The time since the last bytes of that master; Infinity if this process has had none. */
+  readonly awayMs: number;
+  /** This server has refused a master since then. Neither time nor a further restart brings the lost writes back. */
+  readonly hasRefused: boolean;
+  /** Only a master that has begun from nothing counts as one that has lost the history. */
+  readonly trustsRestarts: boolean;
+}
+
+export type Verdict =
+  /** The master has all writes. */
+  | { readonly kind: 'covered' }
+  /** A failover discards writes: those after `shared`, or any if that is null. */
+  | { readonly kind: 'diverged'; readonly shared: SharedPoint | null }
+  /** Nothing shows how the datasets are related. */
+  | { readonly kind: 'unknown' }
+  /** The master has lost the history, and must be replaced. */
+  | { readonly kind: 'lost'; readonly reason: string };
+
+export function judgeResync(own: OwnDataset, master: MasterReport): Verdict {
+  const shared = sharedPoint(own.histories, master.histories);
+  const tail = shared === null ? 'unknown' : own.tailAfter(shared);
+  if (tail === 'none') return { kind: 'covered' };
+  const reason = lossOf(own, master, shared, tail);
+  if (reason !== null) return { kind: 'lost', reason };
+  return shared !== null || own.assignment === 'failover'
+    ? { kind: 'diverged', shared }
+    : { kind: 'unknown' };
+}
+
+function sharedPoint(
+  own: readonly PreviousHistory[],
+  master: readonly PreviousHistory[],
+): SharedPoint | null {
+  for (const [ownIndex, { replid, end }] of own.entries()) {
+    const masterIndex = master.findIndex((history) => history.replid === replid);
+    if (masterIndex !== -1)
+      return { offset: Math.min(end, master[masterIndex].end) - 1, ownIndex, masterIndex };
+  }
+  return null;
+}
+
+function lossOf(
+  own: OwnDataset,
+  master: MasterReport,
+  shared: SharedPoint | null,
+  tail: Tail,
+): string | null {
+  const { histories, process } = master;
+  if (own.assignment === 'operator') return null;
+  if (process === null) {
+    // Offsets go on across failovers, so a lower one under a new id shows a restart.
+    const isBehind = isRecent(own) && histories[0].end < own.histories[0].end;
+    const isLost = shared === null && own.assignment === 'same' && (isBehind || own.hasRefused);
+    return isLost ? 'it has a new replication id, and began at a lower offset than this replica has' : null;
+  }
+  if (!process.isMaster || process.runId === own.sourceRunId) return null;
+  return shared === null ? unrelatedLoss(own, histories, process) : rollbackLoss(own, process, shared, tail);
+}
+
+function rollbackLoss(
+  own: OwnDataset,
+  master: MasterProcess,
+  shared: SharedPoint,
+  tail: Tail,
+): string | null {
+  const missingBytes = own.histories[shared.ownIndex].end - 1 - shared.offset;
+  if (own.trustsRestarts || missingBytes === 0) return null;
+  if (tail === 'unknown' && missingBytes <= HEARTBEATS_BYTES && !hasFewerKeys(master, own)) return null;
+  const hasRestarted =
+    master.isPromoted === null
+      ? own.assignment === 'same' && !isOlderThanLink(master, own)
+      : !master.isPromoted;
+  if (!hasRestarted || isEstablished(own, master, shared.masterIndex > 1)) return null;
+  return `it has restarted without the last ${missingBytes} bytes of the replication stream`;
+}
+
+function unrelatedLoss(
+  own: OwnDataset,
+  histories: readonly PreviousHistory[],
+  master: MasterProcess,
+): string | null {
+  const hasPast = histories.length > 1;
+  // INFO shows only one earlier history. The offsets fit a master that is two failovers or restarts ahead.
+  if (master.isPromoted === null && hasPast && own.isCopy && histories[1].end >= own.histories[0].end)
+    return null;
+  const reason = `it has ${master.keys.total} keys, and does not know this server's replication history`;
+  if (own.hasRefused) return reason;
+  const wasSource = own.assignment === 'same' && own.isCopy && !own.trustsRestarts;
+  if (wasSource && isOlderThanLink(master, own)) return reason;
+  if (isEstablished(own, master, hasPast)) return null;
+  const hasFewer = hasFewerKeys(master, own);
+  // A snapshot from the time of this replica's writes would have named their history.
+  if (wasSource) return hasFewer || (own.hasChanges && !master.hasLoadedLog) ? reason : null;
+  const isNew = !hasPast && master.isPromoted !== true;
+  const isLost =
+    master.keys.total === 0 ? isNew || (own.isCopy && !own.trustsRestarts) : isNew && !master.hasLoadedLog;
+  return isLost && hasFewer ? reason : null;
+}
+
+/** The process was running while this replica still had another master's stream. */
+function isOlderThanLink(master: MasterProcess, own: OwnDataset): boolean {
+  return master.uptimeMs > own.awayMs + UPTIME_ERROR_MS;
+}
+
+function isRecent(own: OwnDataset): boolean {
+  return own.assignment === 'same' && own.awayMs <= RETURN_MS;
+}
+
+/** The group has gone on without this server. @param hasGoneOn the master has restarted or taken over since the loss */
+function isEstablished(own: OwnDataset, master: MasterProcess, hasGoneOn: boolean): boolean {
+  if (own.hasRefused || isRecent(own)) return false;
+  return hasGoneOn || (master.hasChanges && master.uptimeMs > RETURN_MS);
+}
+
+/** Keys with a time to live may have expired at the master, so only a large difference counts for those. */
+function hasFewerKeys({ keys }: MasterProcess, own: OwnDataset): boolean {
+  return keys.persistent < own.keys.persistent || 2 * keys.total < own.keys.total;
+}
