@@ -43,6 +43,8 @@ export class ScriptedMaster {
           ['PING', '+PONG\r\n'],
           ['listening-port', '+OK\r\n'],
           ['capa\r\n$3\r\neof', '+OK\r\n'],
+          ['dataset-origin', '-ERR Unrecognized REPLCONF option: dataset-origin\r\n'],
+          ['INFO', '-NOPERM this user has no permissions to run the command\r\n'],
           ['PSYNC', null],
         ] as const) {
           const at = input.indexOf(word);

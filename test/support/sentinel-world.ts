@@ -2,6 +2,7 @@
  * Servers and sentinels on virtual machines, composed like the executables from their configuration files up. The test
  * controls the network, the disks and the clock.
  */
+import { CommandLink } from '../../src/client/command-link.js';
 import type { Reply } from '../../src/client/reply.js';
 import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import {
@@ -31,6 +32,18 @@ export class SentinelWorld extends SimulatedSentinels {
     for (let i = 1; i <= sentinels; i++) group.startSentinel(`sentinel-${i}`, settings);
     group.untilReady(servers - 1, sentinels - 1);
     return group;
+  }
+
+  /** Sends commands on one connection, and returns the last reply. */
+  callInOrder(name: string, commands: readonly (readonly string[])[]): Reply {
+    const { address: host, port } = this.member(name);
+    const owner = { onConnect: () => undefined, onClose: () => undefined };
+    const link = new CommandLink(this.virtualWorld.createProcess('client').network, { host, port }, {}, owner);
+    const replies: Reply[] = [];
+    for (const command of commands) link.send(command, (reply) => replies.push(reply));
+    this.until(() => replies.length === commands.length);
+    link.close();
+    return replies[commands.length - 1];
   }
 
   /** Calls a SENTINEL subcommand that replies with a map, and returns an object. */

@@ -18,6 +18,7 @@ export interface MasterProcess {
   readonly isPromoted: boolean | null;
   /** Its dataset may come from an AOF, in which stock servers keep no replication id. */
   readonly hasLoadedLog: boolean;
+  readonly hasStartedEmpty: boolean;
   /** Its dataset has changed since its start. */
   readonly hasChanges: boolean;
   readonly keys: KeyCounts;
@@ -69,6 +70,7 @@ export function parseReport(text: string): MasterReport | null {
       isMaster: fields.isMaster === true,
       isPromoted: fields.isPromoted === true,
       hasLoadedLog: fields.hasLoadedLog === true,
+      hasStartedEmpty: fields.hasStartedEmpty === true,
       hasChanges: fields.hasChanges === true,
       keys: { total, persistent },
     },
@@ -96,6 +98,7 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
       isMaster: info.get('role') === 'master',
       isPromoted: null,
       hasLoadedLog: number('aof_enabled') === 1,
+      hasStartedEmpty: number('aof_enabled') === 0 && number('rdb_last_load_keys_loaded') === 0,
       hasChanges: number('rdb_changes_since_last_save') > 0 || number('rdb_saves') > 0,
       keys,
     },

@@ -68,6 +68,7 @@ export class ReportService {
       isMaster: server.role === 'master',
       isPromoted: guard.isPromoted,
       hasLoadedLog: persistence.hasFoundLog,
+      hasStartedEmpty: this.hasStartedEmpty,
       hasChanges: guard.dataset.hasChanges,
       keys: guard.dataset.keys,
     };

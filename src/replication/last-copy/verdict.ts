@@ -133,7 +133,8 @@ function unrelatedLoss(
   if (isEstablished(own, master, hasPast)) return null;
   const hasFewer = hasFewerKeys(master, own);
   // A snapshot from the time of this replica's writes would have named their history.
-  if (wasSource) return hasFewer || (own.hasChanges && !master.hasLoadedLog) ? reason : null;
+  const hasOldSnapshot = own.hasChanges && !master.hasLoadedLog;
+  if (wasSource) return hasFewer || master.hasStartedEmpty || hasOldSnapshot ? reason : null;
   const isNew = !hasPast && master.isPromoted !== true;
   const isLost =
     master.keys.total === 0 ? isNew || (own.isCopy && !own.trustsRestarts) : isNew && !master.hasLoadedLog;

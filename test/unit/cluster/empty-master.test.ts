@@ -1,4 +1,4 @@
-/** A master of a cluster without persistence that comes back without its data. */
+/** A master of a cluster that comes back without its data, or with old ones. */
 import { describe, expect, it } from 'vitest';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
@@ -18,7 +18,7 @@ function clusterOf(...directives: readonly string[]): ClusterWorld {
 
 describe('a master of a cluster that comes back empty', () => {
   it('is replaced by a replica that has kept the data, without waiting for the node timeout', () => {
-    const cluster = clusterOf('replica-refuse-empty-master yes');
+    const cluster = clusterOf();
     const isReplaced = (): boolean => cluster.claimants(0).length === 1 && cluster.claimants(0)[0] !== 'm1';
     expect(cluster.until(isReplaced)).toBeLessThan(2500);
     const [master] = cluster.claimants(0);
@@ -29,7 +29,7 @@ describe('a master of a cluster that comes back empty', () => {
   });
 
   it('is replaced also if it comes back at a new address', () => {
-    const cluster = clusterOf('replica-refuse-empty-master yes');
+    const cluster = clusterOf();
     cluster.losePower('m1', false);
     cluster.virtualWorld.changeAddress('m1');
     cluster.member('m1').appendConfiguration([`cluster-announce-ip ${cluster.address('m1')}`]);
@@ -39,7 +39,7 @@ describe('a master of a cluster that comes back empty', () => {
   });
 
   it('is replaced by a replica that has restarted with a snapshot, too', () => {
-    const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'replica-refuse-empty-master yes']);
+    const cluster = ClusterWorld.of(3, 1, DIRECTIVES);
     cluster.call('m1', 'SET', KEY, 'value');
     cluster.advance(1000);
     expect(cluster.call('r1-1', 'SAVE')).toBe('OK');
@@ -51,7 +51,7 @@ describe('a master of a cluster that comes back empty', () => {
   });
 
   it('is not a master whose new replica restarts with the data of another shard', () => {
-    const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'replica-refuse-empty-master yes']);
+    const cluster = ClusterWorld.of(3, 1, DIRECTIVES);
     cluster.call('m1', 'SET', KEY, 'value');
     cluster.advance(1000);
     expect(cluster.call('r1-1', 'SAVE')).toBe('OK');
@@ -65,8 +65,8 @@ describe('a master of a cluster that comes back empty', () => {
     expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(false);
   });
 
-  it('empties its replicas without the setting, as in Redis', () => {
-    const cluster = clusterOf();
+  it('empties its replicas without the guards, as in Redis', () => {
+    const cluster = clusterOf('data-loss-guards no');
     cluster.advance(10_000);
     expect(cluster.claimants(0)).toEqual(['m1']);
     expect(cluster.service('r1-1').server.keyspace.databases[0].exists(KEY)).toBe(false);
@@ -74,7 +74,7 @@ describe('a master of a cluster that comes back empty', () => {
 });
 
 it('a replica that has never synchronised does not take over, even if data of any age are valid', () => {
-  const lines = ['replica-refuse-empty-master yes', 'cluster-replica-validity-factor 0'];
+  const lines = ['cluster-replica-validity-factor 0'];
   const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, ...lines]);
   cluster.call('m1', 'SET', KEY, 'value');
   cluster.call('m1', 'SAVE');
@@ -85,4 +85,62 @@ it('a replica that has never synchronised does not take over, even if data of an
   cluster.restart('m1');
   cluster.untilReady();
   expect(cluster.call('m1', 'GET', KEY)).toBe('value');
+});
+
+describe('a master of a cluster that restarts from an old snapshot', () => {
+  function rolledBack(...directives: readonly string[]): ClusterWorld {
+    const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'save 3600 1', ...directives]);
+    cluster.call('m1', 'SET', KEY, 'old');
+    cluster.call('m1', 'SAVE');
+    cluster.call('m1', 'SET', KEY, 'new');
+    cluster.advance(1000);
+    cluster.kill('m1');
+    cluster.restart('m1');
+    return cluster;
+  }
+  const savedFiles = (cluster: ClusterWorld): string[] =>
+    cluster.virtualWorld
+      .host('r1-1')
+      .disk.list('/r1-1')
+      .filter((name) => name.startsWith('lost-data-'));
+
+  it('is replaced by its replica', () => {
+    const cluster = rolledBack();
+    cluster.until(() => cluster.claimants(0).join() === 'r1-1', 2500);
+    cluster.untilReady();
+    expect(cluster.call('r1-1', 'GET', KEY)).toBe('new');
+  });
+
+  it('is followed by a replica that must not take over, when that has saved its data', () => {
+    const cluster = rolledBack('cluster-replica-no-failover yes');
+    cluster.advance(20_000);
+    expect(cluster.service('r1-1').replication.role?.link.isUp).toBe(true);
+    expect(savedFiles(cluster)).toHaveLength(1);
+  });
+
+  it('is followed immediately after the command that the replica names', () => {
+    const cluster = rolledBack('cluster-replica-no-failover yes');
+    cluster.advance(2000);
+    expect(cluster.call('r1-1', 'INFO', 'replication')).toContain(
+      `send CLUSTER REPLICATE ${cluster.id('m1')}`,
+    );
+    cluster.call('r1-1', 'CLUSTER', 'REPLICATE', cluster.id('m1'));
+    cluster.until(() => cluster.service('r1-1').replication.role?.link.isUp === true, 7000);
+    expect(savedFiles(cluster)).toHaveLength(1);
+  });
+});
+
+it('a former master of a cluster saves the writes that its successor lacks', () => {
+  const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, 'save 3600 1']);
+  const heal = cluster.virtualWorld.network.partition('m1', 'r1-1');
+  cluster.call('m1', 'SET', KEY, 'only here');
+  cluster.call('r1-1', 'CLUSTER', 'FAILOVER', 'TAKEOVER');
+  cluster.advance(1000);
+  heal();
+  cluster.until(() => cluster.service('m1').replication.role?.link.isUp === true);
+  const { disk } = cluster.virtualWorld.host('m1');
+  const files = disk.list('/m1').filter((name) => name.startsWith('rewound-writes-'));
+  expect(files.map((name) => disk.durableText(`/m1/${name}`))).toEqual([
+    expect.stringContaining('only here'),
+  ]);
 });

@@ -1,24 +1,29 @@
-/** A master that has lost its data, and further restarts before anybody has replaced it. */
+/** A master that has lost its data or a part of them, and further restarts before anybody has replaced it. */
 import { describe, expect, it } from 'vitest';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
-const GUARD = 'replica-refuse-empty-master yes';
 const LOG = ['appendonly yes', 'appendfsync always'];
 const SNAPSHOTS = ['save 3600 1'];
+const SAVED_FILE = /^(lost|rewound|replaced)-|\.origin$/;
 
-function pairWith(master: readonly string[], replica = master): SentinelWorld {
+/** @param quorum of the only sentinel, which can replace the master only with 1; null for no sentinel */
+function pairWith(master: readonly string[], replica = master, quorum: number | null = 2): SentinelWorld {
   const group = new SentinelWorld();
   group.startServer('server-1', null, master);
   group.startServer('server-2', 'server-1', replica);
   untilLinked(group);
+  if (quorum !== null) {
+    group.startSentinel('sentinel-1', { quorum, downAfterMs: 30_000 });
+    group.untilReady(1, 0);
+  }
   group.call('server-1', 'SET', 'key', 'value');
-  group.advance(1500);
+  group.advance(2500);
   return group;
 }
 
-function untilLinked(group: SentinelWorld): void {
+function untilLinked(group: SentinelWorld, limitMs = 10_000): void {
   group.advance(10);
-  group.until(() => group.service('server-2').replication.role?.link.isUp === true);
+  group.until(() => group.service('server-2').replication.role?.link.isUp === true, limitMs);
 }
 
 function loseDisk(group: SentinelWorld): void {
@@ -38,37 +43,53 @@ function restart(group: SentinelWorld, name: string): void {
   group.advance(2500);
 }
 
+function crash(group: SentinelWorld): void {
+  group.kill('server-1');
+  group.restart('server-1');
+}
+
 function expectRefusal(group: SentinelWorld): void {
   expect(group.call('server-2', 'INFO', 'replication')).toContain('empty_master:refused');
   expect(group.call('server-2', 'GET', 'key')).toBe('value');
 }
 
+function savedFiles(group: SentinelWorld, name = 'server-2'): string[] {
+  const { disk } = group.virtualWorld.host(name);
+  return disk.list(`/${name}`).filter((file) => SAVED_FILE.test(file));
+}
+
+function expectUndisturbed(group: SentinelWorld): void {
+  untilLinked(group);
+  expect(group.linesOf('server-2').join('')).not.toContain('Not following');
+  expect(savedFiles(group)).toEqual([]);
+}
+
 describe.each([
-  { persistence: 'a log', directives: [GUARD, ...LOG] },
-  { persistence: 'a log without its position', directives: [GUARD, ...LOG, 'aof-resume-replication no'] },
-  { persistence: 'snapshots', directives: [GUARD, ...SNAPSHOTS] },
+  { persistence: 'a log', directives: LOG },
+  { persistence: 'a log without its position', directives: [...LOG, 'aof-resume-replication no'] },
+  { persistence: 'snapshots', directives: SNAPSHOTS },
 ])('with $persistence', ({ directives }) => {
   it('the replica keeps its data over further starts of both, writes and time', () => {
     const group = pairWith(directives);
     loseDisk(group);
     restart(group, 'server-1');
     expectRefusal(group);
-    group.call('server-1', 'SET', 'other', 'value');
+    restart(group, 'server-2');
+    expectRefusal(group);
+    group.call('server-1', 'MSET', 'other', 'value', 'third', 'value');
     group.advance(70_000);
     restart(group, 'server-1');
     expectRefusal(group);
-    restart(group, 'server-2');
-    expectRefusal(group);
-    group.startSentinel('sentinel-1', { quorum: 1 });
+    group.call('sentinel-1', 'SENTINEL', 'SET', 'mymaster', 'quorum', 1);
     group.untilHolds(() => group.call('server-1', 'GET', 'key') === 'value');
+    expect(savedFiles(group, 'server-1')).toEqual([expect.stringMatching(/^rewound-data-1-/)]);
   });
 
-  it('a replica that has seen only the second start keeps its data', () => {
+  it('a replica that starts after the loss keeps its data, although the master has more keys', () => {
     const group = pairWith(directives);
     stop(group, 'server-2');
     loseDisk(group);
-    group.call('server-1', 'SET', 'other', 'value');
-    restart(group, 'server-1');
+    group.call('server-1', 'MSET', 'other', 'value', 'third', 'value');
     group.restart('server-2');
     group.advance(2500);
     expectRefusal(group);
@@ -78,91 +99,179 @@ describe.each([
     const group = pairWith(directives);
     for (const name of ['server-2', 'server-1']) {
       restart(group, name);
-      untilLinked(group);
+      expectUndisturbed(group);
     }
     stop(group, 'server-2');
     restart(group, 'server-1');
     restart(group, 'server-1');
     group.restart('server-2');
     untilLinked(group);
+    expect(group.linesOf('server-2').join('')).not.toContain('Not following');
   });
 
-  it('a replica that was away for long copies a master that has restarted a moment ago', () => {
+  it('a replica that was away for long saves its data, and copies a master that has served meanwhile', () => {
     const group = pairWith(directives);
+    group.call('server-1', 'SET', 'second', 'value');
+    group.advance(100);
     stop(group, 'server-2');
     loseDisk(group);
     group.call('server-1', 'SET', 'other', 'value');
     group.advance(70_000);
-    restart(group, 'server-1');
     group.restart('server-2');
     untilLinked(group);
     expect(group.call('server-2', 'GET', 'other')).toBe('value');
+    expect(savedFiles(group)).toHaveLength(1);
   });
 });
 
-it('a replica follows a FLUSHALL that it has missed, after two restarts of the master', () => {
-  const group = pairWith([GUARD, ...LOG]);
-  stop(group, 'server-2');
-  group.call('server-1', 'FLUSHALL');
-  restart(group, 'server-1');
-  restart(group, 'server-1');
-  group.restart('server-2');
-  untilLinked(group);
-  expect(group.call('server-2', 'DBSIZE')).toBe(0);
+it.each([
+  ['a log', LOG],
+  ['snapshots', SNAPSHOTS],
+])(
+  'a replica follows a FLUSHALL that it has missed, after two restarts of a master with %s',
+  (_, directives) => {
+    const group = pairWith(directives);
+    stop(group, 'server-2');
+    group.call('server-1', 'FLUSHALL');
+    crash(group);
+    group.advance(500);
+    restart(group, 'server-1');
+    group.restart('server-2');
+    expectUndisturbed(group);
+    expect(group.call('server-2', 'DBSIZE')).toBe(0);
+  },
+);
+
+it('a replica follows a master whose snapshot lacks only heartbeats, even more than the backlog holds', () => {
+  const group = pairWith([...SNAPSHOTS, 'repl-backlog-size 16kb']);
+  group.call('server-1', 'SAVE');
+  group.call('server-1', 'PUBLISH', 'channel', 'x'.repeat(40_000));
+  group.advance(15_000);
+  crash(group);
+  expectUndisturbed(group);
 });
 
-it('a replica keeps its data over further starts of a master that does not have the setting', () => {
-  const group = pairWith(LOG, [GUARD, ...LOG]);
+it('a replica that has outlasted the backlog of its master writes no file', () => {
+  const group = pairWith([...SNAPSHOTS, 'repl-backlog-ttl 1']);
+  stop(group, 'server-2');
+  group.advance(5000);
+  group.call('server-1', 'DEL', 'key');
+  restart(group, 'server-1');
+  group.restart('server-2');
+  expectUndisturbed(group);
+});
+
+it('a replica keeps its data over further starts of a master without the guards', () => {
+  const group = pairWith([...LOG, 'data-loss-guards no'], LOG);
   loseDisk(group);
   group.call('server-1', 'SET', 'other', 'value');
   restart(group, 'server-1');
   expectRefusal(group);
 });
 
-it('a replica follows a master that has got a backup of their data', () => {
-  const group = pairWith([GUARD, ...SNAPSHOTS]);
-  group.call('server-1', 'SAVE');
-  const backup = group.processOf('server-1').disk.readFileSync('dump.rdb').toString('latin1');
-  group.call('server-1', 'SET', 'later', 'value');
+describe('a master that restarts from an old snapshot with the same keys', () => {
+  function rolledBack(replica: readonly string[], quorum: number | null): SentinelWorld {
+    const group = pairWith(SNAPSHOTS, replica, quorum);
+    group.call('server-1', 'SET', 'key', 'old');
+    group.call('server-1', 'SAVE');
+    group.call('server-1', 'SET', 'key', 'value');
+    group.advance(100);
+    crash(group);
+    group.advance(1000);
+    return group;
+  }
+
+  it('is replaced', () => {
+    const group = rolledBack(SNAPSHOTS, 1);
+    group.untilHolds(() => group.call('server-1', 'GET', 'key') === 'value');
+    expect([...savedFiles(group), ...savedFiles(group, 'server-1')]).toEqual([]);
+  });
+
+  it('is followed without sentinels, when the replica has saved its data', () => {
+    const group = rolledBack([...SNAPSHOTS, 'rdbcompression no'], null);
+    untilLinked(group);
+    const [file] = savedFiles(group);
+    expect(file).toMatch(/^lost-data-1-/);
+    expect(group.virtualWorld.host('server-2').disk.durableText(`/server-2/${file}`)).toContain('value');
+    expect(group.call('server-2', 'GET', 'key')).toBe('old');
+  });
+
+  it('is followed without sentinels and without a file by a replica that keeps nothing on disk', () => {
+    const group = rolledBack(['save ""'], null);
+    untilLinked(group);
+    expect(savedFiles(group)).toEqual([]);
+  });
+
+  it('is followed after five minutes without a failover only by a replica that can save its data', () => {
+    const [saving, diskless] = [SNAPSHOTS, ['save ""']].map((directives) => rolledBack(directives, 2));
+    for (const group of [saving, diskless]) group.advance(320_000);
+    expectRefusal(diskless);
+    expect(saving.call('server-2', 'GET', 'key')).toBe('old');
+    expect(savedFiles(saving)).toHaveLength(1);
+  });
+
+  it('is followed by a replica with priority 0, which no sentinel promotes', () => {
+    const group = rolledBack([...SNAPSHOTS, 'replica-priority 0'], 1);
+    untilLinked(group, 25_000);
+    expect(savedFiles(group)).toHaveLength(1);
+  });
+
+  it("is followed after an operator's REPLICAOF, and not after a sentinel's", () => {
+    const group = rolledBack(SNAPSHOTS, 2);
+    const command = ['REPLICAOF', group.address('server-1'), '6379'];
+    expect(group.linesOf('server-2').join('')).toContain(`send ${command.join(' ')}`);
+    expect(group.call('server-2', 'INFO', 'replication')).toContain('resync_blocked:lost-history');
+    group.callInOrder('server-2', [['CLIENT', 'SETNAME', 'sentinel-0123abcd-cmd'], command]);
+    group.advance(10_000);
+    expectRefusal(group);
+    expect(group.call('server-2', ...command)).toBe('OK');
+    untilLinked(group);
+    expect(savedFiles(group)).toEqual([expect.stringMatching(/^lost-data-1-/)]);
+  });
+});
+
+it('a REPLICAOF that is repeated before the loss does not accept it', () => {
+  const group = pairWith([]);
+  group.kill('server-1');
+  group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379);
   loseDisk(group);
-  stop(group, 'server-1');
-  group.virtualWorld.host('server-1').disk.put('/server-1/dump.rdb', backup);
-  group.restart('server-1');
-  untilLinked(group);
-  expect(group.call('server-2', 'MGET', 'key', 'later')).toEqual(['value', null]);
+  expectRefusal(group);
 });
 
 it('a replica with data is not taken for an empty one that the master sees at the same address', () => {
-  const directives = [GUARD, 'replica-announce-ip 10.9.9.9'];
-  const group = pairWith(directives);
+  const directives = ['replica-announce-ip 10.9.9.9'];
+  const group = pairWith(directives, directives, null);
   const heal = group.virtualWorld.network.partition('server-1', 'server-2');
   loseDisk(group);
   group.startServer('server-3', 'server-1', directives);
   group.until(() => group.service('server-3').replication.role?.link.isUp === true);
   heal();
-  group.advance(5000);
+  group.until(() => group.service('server-2').replication.guard.isRefusing);
+  group.advance(500);
   expectRefusal(group);
   expect(group.call('server-1', 'INFO', 'replication')).toMatch(/state=online[^]*state=refusing/);
 });
 
-it('a server starts with a damaged record, and says so', () => {
-  const group = pairWith([GUARD, ...LOG]);
+it('the setting and the file of release 0.6.0 have no effect', () => {
+  const group = pairWith([...LOG, 'replica-refuse-empty-master no']);
   stop(group, 'server-1');
   group.virtualWorld.host('server-1').disk.put('/server-1/dump.rdb.origin', '{');
   group.restart('server-1');
-  untilLinked(group);
-  expect(group.linesOf('server-1').join('')).toContain('dump.rdb.origin cannot be used');
+  expectUndisturbed(group);
+  expect(group.call('server-2', 'CONFIG', 'SET', 'replica-refuse-empty-master', 'no')).toBe('OK');
+  loseDisk(group);
+  expectRefusal(group);
 });
 
-it.each([
-  ['another master that it has not reached', ['10.9.9.9', 6379]],
-  ['a promotion', ['NO', 'ONE']],
-])('a replica refuses the same empty dataset again after %s', (_order, args) => {
-  const group = pairWith([GUARD, ...LOG]);
-  loseDisk(group);
-  group.call('server-2', 'REPLICAOF', ...args);
+it('a master tells a replica of release 0.6.0 that it has come back empty', () => {
+  const group = pairWith(LOG);
+  const question = `${group.service('server-2').replication.history.identity.replid}:1:${'a'.repeat(40)}`;
   restart(group, 'server-1');
-  group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379);
-  group.advance(2500);
-  expectRefusal(group);
+  expect(group.call('server-1', 'REPLCONF', 'dataset-origin', question)).toMatch(
+    /^ORIGIN \w{40} \w{40} kept$/,
+  );
+  loseDisk(group);
+  expect(group.call('server-1', 'REPLCONF', 'dataset-origin', question)).toMatch(
+    /^ORIGIN \w{40} \w{40} empty$/,
+  );
 });

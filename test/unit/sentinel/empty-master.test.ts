@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
-const REFUSING = ['replica-refuse-empty-master yes'];
+const UNGUARDED = 'data-loss-guards no';
 
 interface GroupSettings {
   readonly directives?: readonly string[];
@@ -11,7 +11,7 @@ interface GroupSettings {
 }
 
 /** Three servers without persistence and three sentinels, which need longer than a restart to suspect the master. */
-function groupOf({ directives = REFUSING, third = directives }: GroupSettings = {}): SentinelWorld {
+function groupOf({ directives = [], third = directives }: GroupSettings = {}): SentinelWorld {
   const group = new SentinelWorld();
   for (let i = 1; i <= 3; i++) {
     group.startServer(`server-${i}`, i === 1 ? null : 'server-1', i === 3 ? third : directives);
@@ -67,11 +67,11 @@ describe('a master that comes back empty', () => {
     expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
   });
 
-  it('empties its replicas without the setting, as in Redis', () => {
-    const group = groupOf({ directives: [] });
+  it('empties its replicas without the guards, as in Redis', () => {
+    const group = groupOf({ directives: [UNGUARDED] });
+    for (const name of group.sentinelNames()) group.kill(name);
     restart(group, 'server-1');
     group.advance(10_000);
-    expect(group.masterAt('sentinel-1')).toBe('server-1');
     expect(group.call('server-2', 'GET', 'key')).toBeNull();
   });
 
@@ -87,7 +87,7 @@ describe('a master that comes back empty', () => {
   });
 
   it('is not replaced by a preferred replica that copies the empty dataset', () => {
-    const group = groupOf({ third: ['replica-priority 1'] });
+    const group = groupOf({ third: [UNGUARDED, 'replica-priority 1'] });
     restart(group, 'server-1');
     expect(untilReplaced(group)).toBe('server-2');
     expect(group.call('server-2', 'GET', 'key')).toBe('value');
@@ -130,12 +130,15 @@ describe('a master that comes back empty', () => {
     expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
   });
 
-  it('is accepted by a replica on which the setting is switched off', () => {
+  it.each([
+    ['the guards are switched off', () => ['CONFIG', 'SET', 'data-loss-guards', 'no']],
+    ['an operator repeats REPLICAOF', (host: string) => ['REPLICAOF', host, '6379']],
+  ])('is accepted by a replica when %s', (_, command) => {
     const group = groupOf();
     for (const name of group.sentinelNames()) group.kill(name);
     restart(group, 'server-1');
     group.until(() => isRefusing(group, 'server-2'));
-    group.call('server-2', 'CONFIG', 'SET', 'replica-refuse-empty-master', 'no');
+    expect(group.call('server-2', ...command(group.address('server-1')))).toBe('OK');
     group.until(() => group.call('server-2', 'GET', 'key') === null);
     expect(isRefusing(group, 'server-3')).toBe(true);
   });
@@ -143,7 +146,7 @@ describe('a master that comes back empty', () => {
 
 describe('a master that is empty on purpose', () => {
   it('empties its replicas with FLUSHALL, also one that missed it', () => {
-    const group = groupOf({ directives: [...REFUSING, 'enable-debug-command yes'] });
+    const group = groupOf({ directives: ['enable-debug-command yes'] });
     group.virtualWorld.network.partition('server-1', 'server-3');
     group.advance(70_000);
     expect(group.call('server-1', 'FLUSHALL')).toBe('OK');
@@ -157,7 +160,7 @@ describe('a master that is empty on purpose', () => {
 
   it('is followed by servers that are empty as well', () => {
     const group = new SentinelWorld();
-    for (let i = 1; i <= 3; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1', REFUSING);
+    for (let i = 1; i <= 3; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1');
     group.startSentinel('sentinel-1', { quorum: 1 });
     group.untilReady(2, 0);
     restart(group, 'server-1', 'server-2', 'server-3');
@@ -169,8 +172,8 @@ describe('a master that is empty on purpose', () => {
 
   it('is followed by a server with other data that is told to', () => {
     const group = groupOf();
-    group.startServer('server-4', null, REFUSING);
-    group.startServer('server-5', null, REFUSING);
+    group.startServer('server-4', null);
+    group.startServer('server-5', null);
     group.call('server-4', 'SET', 'old', 'value');
     group.call('server-4', 'REPLICAOF', group.address('server-5'), 6379);
     group.until(() => group.call('server-4', 'GET', 'old') === null);
@@ -179,7 +182,7 @@ describe('a master that is empty on purpose', () => {
 
 it('a replica that restarts with its log goes on following the master that has started without data', () => {
   const group = new SentinelWorld();
-  const directives = [...REFUSING, 'appendonly yes', 'appendfsync always'];
+  const directives = ['appendonly yes', 'appendfsync always'];
   for (let i = 1; i <= 2; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1', directives);
   group.startSentinel('sentinel-1', { quorum: 1, downAfterMs: 5000 });
   group.untilReady(1, 0);
@@ -193,8 +196,8 @@ it('a replica that restarts with its log goes on following the master that has s
 describe('a replica that has never synchronised', () => {
   function withNewReplica(prepare: (group: SentinelWorld) => void): SentinelWorld {
     const group = new SentinelWorld();
-    group.startServer('server-1', null, [...REFUSING, 'appendonly yes', 'repl-diskless-sync-delay 600']);
-    group.startServer('server-2', null, REFUSING);
+    group.startServer('server-1', null, ['appendonly yes', 'repl-diskless-sync-delay 600']);
+    group.startServer('server-2', null);
     group.advance(200);
     group.call('server-1', 'SET', 'key', 'value');
     prepare(group);

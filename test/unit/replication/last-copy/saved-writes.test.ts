@@ -1,0 +1,111 @@
+/** The files in which a former master without durable mode keeps what a failover discards. The time is virtual. */
+import { expect, test } from 'vitest';
+import { encodeRequest } from '../../../support/resp.js';
+import { SentinelWorld } from '../../../support/sentinel-world.js';
+
+const SNAPSHOTS = ['save 3600 1', 'rdbcompression no'];
+const SMALL_BACKLOG = 'repl-backlog-size 16kb';
+
+/** The replica has missed the commands, and is a master now. */
+function failedOver(directives: readonly string[], commands: readonly string[], database = 0): SentinelWorld {
+  const group = new SentinelWorld();
+  group.startServer('server-1', null, directives);
+  group.startServer('server-2', 'server-1', directives);
+  group.advance(10);
+  untilLinked(group, 'server-2');
+  const send = (lines: readonly string[]): unknown =>
+    group.callInOrder(
+      'server-1',
+      [`SELECT ${database}`, ...lines].map((line) => line.split(' ')),
+    );
+  send(['SET shared value']);
+  group.advance(100);
+  group.call('server-2', 'REPLICAOF', 'NO', 'ONE');
+  send(commands);
+  return group;
+}
+
+function untilLinked(group: SentinelWorld, name = 'server-1'): void {
+  group.until(() => group.service(name).replication.role?.link.isUp === true, 20_000);
+}
+
+function demote(group: SentinelWorld, sender = 'sentinel-0123abcd-cmd'): void {
+  const order = ['REPLICAOF', group.address('server-2'), '6379'];
+  expect(group.callInOrder('server-1', [['CLIENT', 'SETNAME', sender], order])).toBe('OK');
+}
+
+function filesAfterDemotion(group: SentinelWorld): [name: string, text: string | null][] {
+  demote(group);
+  untilLinked(group);
+  expect(group.call('server-2', 'INFO', 'stats')).toContain('sync_full:1\r');
+  const { disk } = group.virtualWorld.host('server-1');
+  return disk
+    .list('/server-1')
+    .filter((name) => /^(lost|rewound|replaced|temp)-/.test(name))
+    .map((name) => [name.split('-', 3).join('-'), disk.durableText(`/server-1/${name}`)]);
+}
+
+function encoded(...commands: readonly string[]): string {
+  return commands.map((command) => encodeRequest(command.split(' ')).toString('latin1')).join('');
+}
+
+test('the tail has exactly the discarded writes, in their database and without messages', () => {
+  const group = failedOver(
+    SNAPSHOTS,
+    ['INCR a', 'PUBLISH channel text', 'MULTI', 'INCR b', 'INCR c', 'EXEC'],
+    3,
+  );
+  expect(filesAfterDemotion(group)).toEqual([
+    ['rewound-writes-1', encoded('SELECT 3', 'INCR a', 'MULTI', 'INCR b', 'INCR c', 'EXEC')],
+  ]);
+});
+
+test('the tail comes from the AOF after a restart', () => {
+  const large = `SET large ${'x'.repeat(400_000)}`;
+  const group = failedOver(['appendonly yes', 'appendfsync always', SMALL_BACKLOG], ['INCR a', large], 3);
+  group.kill('server-1');
+  group.restart('server-1');
+  group.advance(1000);
+  expect(filesAfterDemotion(group)).toEqual([['rewound-writes-1', encoded('SELECT 3', 'INCR a', large)]]);
+});
+
+test.each([
+  ['is longer than the backlog', ['SET only here', `SET large ${'x'.repeat(40_000)}`]],
+  ['begins in an unknown database', ['SET only here', 'SELECT 1', 'INCR a']],
+])('a snapshot is saved if the tail %s', (_, commands) => {
+  expect(filesAfterDemotion(failedOver([...SNAPSHOTS, SMALL_BACKLOG], commands))).toEqual([
+    ['rewound-data-1', expect.stringContaining('only')],
+  ]);
+});
+
+test.each([
+  ['a tail of messages', SNAPSHOTS, ['PUBLISH channel text']],
+  ['a server that keeps nothing on disk', ['save ""'], ['INCR a']],
+  ['a server without the guards', [...SNAPSHOTS, 'data-loss-guards no'], ['INCR a']],
+])('there is no file for %s', (_, directives, commands) => {
+  expect(filesAfterDemotion(failedOver(directives, commands))).toEqual([]);
+});
+
+test('new tails displace old ones, and no file of an incident', () => {
+  const group = failedOver(SNAPSHOTS, ['INCR a']);
+  const { disk } = group.virtualWorld.host('server-1');
+  for (let i = 1; i <= 10; i++) disk.put(`/server-1/rewound-writes-${i}-0.aof`, '');
+  disk.put('/server-1/lost-data-1-a.rdb', '');
+  const names = filesAfterDemotion(group).map(([name]) => name);
+  expect(names).toHaveLength(11);
+  expect(names).toEqual(expect.arrayContaining(['lost-data-1', 'rewound-writes-2', 'rewound-writes-11']));
+});
+
+test('a server with a full disk keeps its writes and says why, until an operator repeats REPLICAOF', () => {
+  const group = failedOver([...SNAPSHOTS, 'repl-diskless-load swapdb'], ['INCR a']);
+  group.virtualWorld.host('server-1').disk.faults.add({ operation: 'write', code: 'ENOSPC' });
+  demote(group);
+  group.advance(20_000);
+  expect(group.call('server-1', 'GET', 'a')).toBe('1');
+  expect(group.call('server-1', 'INFO', 'replication')).toMatch(
+    /resync_blocked:cannot-save\s+resync_blocked_reason:.*No space left on device.*send REPLICAOF/,
+  );
+  demote(group, 'operator');
+  untilLinked(group);
+  expect(group.call('server-1', 'GET', 'a')).toBeNull();
+});
