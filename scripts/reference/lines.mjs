@@ -29,8 +29,7 @@ export const LINES = {
     'shutdown-hand-over': 'a durable master switches over before it shuts down',
     'data-loss-guards':
       'no automatic step destroys the only copy of data; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
-    'replica-refuse-empty-master':
-      'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
+    'replica-refuse-empty-master': 'accepted without effect; `data-loss-guards` has replaced it',
     'aof-checksum':
       'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served; on under `vedette serve`',
     'consistency-check-interval':
@@ -209,8 +208,11 @@ export const LINES = {
       'the silent members that may have the only copy of a write, if that was the reason',
     repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
     repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
-    empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     data_loss_guards: '`yes` while the [guards](failover.md#guards) are on; absent otherwise',
+    empty_master:
+      '`refused` while this replica keeps data that [its master has lost](failover.md#a-master-that-comes-back-empty), otherwise `none`',
+    'resync_blocked resync_blocked_reason':
+      '`lost-history` or `cannot-save` while a guard keeps this replica from synchronizing; the reason, and the command that overrides it',
     sentinel_duplicates: 'at a sentinel: the addresses of others that use its id; absent without any',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the position and error',

@@ -24,7 +24,7 @@ const quote = quotesOf('docs/reference/failover.md#guards');
 /** Longer than a test, so that a failover does not come from silence. */
 const LONG_MS = 300_000;
 const TEST = { timeout: 2 * LIMIT_MS };
-const GUARD = quote('replica-refuse-empty-master yes');
+const GUARD = 'data-loss-guards yes';
 /** In a cluster the key is in a slot of the first master. */
 const KEY = '{b}key';
 
@@ -44,7 +44,7 @@ async function writeKey(master: Member, replicas: number): Promise<void> {
 /** The server starts again as if its disk had been replaced. */
 async function comeBackEmpty(server: Member): Promise<void> {
   await server.kill();
-  for (const name of ['appendonlydir', 'dump.rdb', 'dump.rdb.origin']) {
+  for (const name of ['appendonlydir', 'dump.rdb']) {
     rmSync(join(server.directory, name), { recursive: true, force: true });
   }
   await server.start(LIMIT_MS);
@@ -119,7 +119,10 @@ test('with sentinels: an empty master, a preferred zone, and addresses that are 
     String(await west[0].call('INFO', 'replication')).includes(quote('empty_master:refused')),
   );
   expect(await west[0].call('GET', KEY)).toBe('value');
-  await send(west[0], quote('CONFIG SET replica-refuse-empty-master no'));
+  await send(
+    west[0],
+    quote('REPLICAOF HOST PORT').replace('HOST PORT', `${east.address.host} ${east.address.port}`),
+  );
   await waitFor(async () => (await isLinked(west[0])) && (await west[0].call('GET', KEY)) === null);
 });
 

@@ -46,7 +46,8 @@ export class Sentinels {
     private readonly server: Server,
     sentinels: readonly HeardSentinel[],
     private readonly onChange: () => void,
-    private readonly masterRunId: string = server.runId,
+    /** Recognizes the master by the fields of SENTINEL MASTER. */
+    private readonly isMaster = (fields: ReadonlyMap<string, string>) => fields.get('runid') === server.runId,
   ) {
     for (const sentinel of sentinels) this.ask(sentinel);
     this.probe = new SentinelProbe(server, onChange);
@@ -125,7 +126,7 @@ export class Sentinels {
       this.hasAnswer = true;
       const fields = fieldsOf(reply);
       this.hasStockSentinel ||= !isOwn;
-      const isMine = fields?.get('runid') === this.masterRunId;
+      const isMine = fields !== null && this.isMaster(fields);
       // A sentinel with a password tells nothing, but its hello has arrived here.
       if (isOwn) this.hasOwnSentinel ||= isMine || fields?.get('runid') === '' || reply instanceof ReplyError;
       else if (isMine) {

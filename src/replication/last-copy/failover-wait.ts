@@ -22,8 +22,8 @@ const MAX_WAIT_MS = 300_000;
 const ASK_AGAIN_MS = 3000;
 
 export interface WaitFacts {
-  /** The run id of the refused master; null if it is not known. */
-  readonly masterRunId: string | null;
+  /** Those of the refused master and of the process before it, which a stock sentinel shows for up to ten seconds. */
+  readonly masterRunIds: readonly (string | null)[];
   /** This process has had a master's stream, and with it the hello messages of any sentinels. */
   readonly hasBeenLinked: boolean;
   readonly canSave: boolean;
@@ -49,7 +49,7 @@ export class FailoverWait {
   reasonToEnd(facts: WaitFacts): string | null {
     const nowMs = this.server.steadyNowMs;
     const waitedMs = nowMs - (this.sinceMs ??= nowMs);
-    switch (facts.clusterOutlook ?? this.sentinelOutlook(facts.masterRunId, nowMs)) {
+    switch (facts.clusterOutlook ?? this.sentinelOutlook(facts.masterRunIds, nowMs)) {
       case 'none':
         return waitedMs < (facts.hasBeenLinked ? HELLO_MS : PATIENCE_MS)
           ? null
@@ -69,7 +69,7 @@ export class FailoverWait {
     this.inquiry = this.sinceMs = this.inertSinceMs = null;
   }
 
-  private sentinelOutlook(masterRunId: string | null, nowMs: number): FailoverOutlook {
+  private sentinelOutlook(masterRunIds: WaitFacts['masterRunIds'], nowMs: number): FailoverOutlook {
     const { server, inquiry } = this;
     const announcement = this.announcement();
     if (!announcement.hasHeardSentinel && server.pubsub.countSubscribers(HELLO_CHANNEL) === 0) return 'none';
@@ -77,11 +77,14 @@ export class FailoverWait {
     if (inquiry === null || nowMs - inquiry.sinceMs >= ASK_AGAIN_MS) {
       inquiry?.sentinels.close();
       this.hasOrdered = false;
+      const { replicaof } = server.config.values;
       const sentinels = new Sentinels(
         server,
         announcement.sentinels,
         () => this.orderFailover(),
-        masterRunId ?? '',
+        (fields) =>
+          masterRunIds.includes(fields.get('runid') ?? '') ||
+          (fields.get('ip') === replicaof?.host && Number(fields.get('port')) === replicaof?.port),
       );
       this.inquiry = { sentinels, sinceMs: nowMs };
     }

@@ -285,7 +285,7 @@ export class LastCopyGuard {
 
   private reasonToEndWait({ process }: MasterReport): string | null {
     return this.wait.reasonToEnd({
-      masterRunId: process?.runId ?? null,
+      masterRunIds: [process?.runId ?? null, this.sourceRunId],
       hasBeenLinked: this.lastStreamMs !== -Infinity,
       canSave: this.keepsFiles,
       clusterOutlook: this.context.shard()?.failoverOutlook() ?? null,

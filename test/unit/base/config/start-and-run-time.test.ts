@@ -56,7 +56,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 };
 
 /** The two servers have different pasts, for example other files. So only their replies are compared. */
-const WITH_PAST = ['appendonly', 'min-replicas-to-acknowledge', 'replica-refuse-empty-master', 'dir'];
+const WITH_PAST = ['appendonly', 'min-replicas-to-acknowledge', 'dir'];
 
 const COMMANDS = [
   'SET k v',

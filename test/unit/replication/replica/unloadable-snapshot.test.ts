@@ -42,14 +42,15 @@ class Fixture {
     this.replica.call('SAVE');
   }
 
-  /** The names and contents of the replica's files. */
+  /** The names and contents of the files that the replica would load. */
   files(): Record<string, string | null> {
     const { disk } = this.replica.process.host;
     const below = (path: string): string[] =>
       disk.status(path)?.isDirectory === true
         ? disk.list(path).flatMap((name) => below(`${path}/${name}`))
         : [path];
-    return Object.fromEntries(below('/replica').map((path) => [path, disk.text(path)]));
+    const paths = below('/replica').filter((path) => !path.includes('/replaced-data-'));
+    return Object.fromEntries(paths.map((path) => [path, disk.text(path)]));
   }
 
   meetMaster(): void {
@@ -103,7 +104,8 @@ describe('a replica that has refused a snapshot', () => {
     const { world, master, replica } = fixture;
     fixture.meetMaster();
     world.advance(130_000);
-    expect(master.connections).toBe(8);
+    // The first attempt ends at the master's offer, because the replica saves its data.
+    expect(master.connections).toBe(1 + 8);
     fixture.payload = snapshot('');
     expect(world.follow(replica, master)).toBeLessThan(100);
     expect(replica.info()).not.toHaveProperty('master_link_problem');
