@@ -106,7 +106,9 @@ function rollbackLoss(
   shared: SharedPoint,
   tail: Tail,
 ): string | null {
-  const missingBytes = own.histories[shared.ownIndex].end - 1 - shared.offset;
+  // A copy got its later histories from this master too, whose file may be from the moment of its promotion.
+  const isFromMaster = own.assignment === 'same' && own.isCopy;
+  const missingBytes = own.histories[isFromMaster ? 0 : shared.ownIndex].end - 1 - shared.offset;
   if (own.trustsRestarts || missingBytes === 0) return null;
   if (tail === 'unknown' && missingBytes <= HEARTBEATS_BYTES && !hasFewerKeys(master, own)) return null;
   const hasRestarted =
