@@ -38,11 +38,12 @@ export class SentinelWorld extends SimulatedSentinels {
   callInOrder(name: string, commands: readonly (readonly string[])[]): Reply {
     const { address: host, port } = this.member(name);
     const owner = { onConnect: () => undefined, onClose: () => undefined };
-    const link = new CommandLink(this.virtualWorld.createProcess('client').network, { host, port }, {}, owner);
+    const client = this.virtualWorld.createProcess('client');
+    const link = new CommandLink(client.network, { host, port }, {}, owner);
     const replies: Reply[] = [];
     for (const command of commands) link.send(command, (reply) => replies.push(reply));
     this.until(() => replies.length === commands.length);
-    link.close();
+    client.kill();
     return replies[commands.length - 1];
   }
 

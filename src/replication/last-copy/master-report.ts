@@ -90,6 +90,11 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
     keys.total += Number(counts.get('keys'));
     keys.persistent += Number(counts.get('keys')) - Number(counts.get('expires'));
   }
+  const hasLog = number('aof_enabled') === 1;
+  // An AOF with commands that leave no keys shows that they were deleted.
+  const hasStartedEmpty = hasLog
+    ? keys.total === 0 && number('aof_current_size') <= number('aof_base_size')
+    : number('rdb_last_load_keys_loaded') === 0;
   return {
     histories: [...present, ...historyOf(info.get('master_replid2'), number('second_repl_offset'))],
     process: {
@@ -97,8 +102,8 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
       uptimeMs: number('uptime_in_seconds') * 1000,
       isMaster: info.get('role') === 'master',
       isPromoted: null,
-      hasLoadedLog: number('aof_enabled') === 1,
-      hasStartedEmpty: number('aof_enabled') === 0 && number('rdb_last_load_keys_loaded') === 0,
+      hasLoadedLog: hasLog && !hasStartedEmpty,
+      hasStartedEmpty,
       hasChanges: number('rdb_changes_since_last_save') > 0 || number('rdb_saves') > 0,
       keys,
     },

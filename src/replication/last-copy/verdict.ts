@@ -133,6 +133,8 @@ function unrelatedLoss(
   const wasSource = own.assignment === 'same' && own.isCopy && !own.trustsRestarts;
   if (wasSource && isOlderThanLink(master, own)) return reason;
   if (isEstablished(own, master, hasPast)) return null;
+  // Only the keys tell about a stock AOF, and the master may have deleted some while this server was away.
+  if (master.isPromoted === null && master.hasLoadedLog && !isRecent(own)) return null;
   const hasFewer = hasFewerKeys(master, own);
   // A snapshot from the time of this replica's writes would have named their history.
   const hasOldSnapshot = own.hasChanges && !master.hasLoadedLog;

@@ -98,7 +98,7 @@ describe('a replica that moved to another shard and has not synchronised', () =>
   });
 
   it('does not start an election while another replica has the data, and reports the reason', () => {
-    const cluster = given();
+    const cluster = given(['data-loss-guards no']);
     cluster.call('r1-1', 'CONFIG', 'SET', 'cluster-replica-no-failover', 'yes');
     cluster.advance(1000);
     cluster.kill('m1');
@@ -107,10 +107,14 @@ describe('a replica that moved to another shard and has not synchronised', () =>
     expect(cluster.cluster('r3-1').actions.reasonNotFailingOver).toContain('has no data of its shard');
   });
 
-  it('wins if no replica has the data', () => {
-    const cluster = given();
+  it('wins if no replica has the data, but only without the guards', () => {
+    const cluster = given(['data-loss-guards no']);
     cluster.kill('r1-1');
     cluster.kill('m1');
+    cluster.call('r3-1', 'CONFIG', 'SET', 'data-loss-guards', 'yes');
+    cluster.advance(20_000);
+    expect(cluster.claimants(0)).toEqual([]);
+    cluster.call('r3-1', 'CONFIG', 'SET', 'data-loss-guards', 'no');
     cluster.until(() => cluster.claimants(0).length > 0, 20_000);
     expect(cluster.claimants(0)).toEqual(['r3-1']);
   });

@@ -11,7 +11,11 @@ import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import type { Directive } from '../../../../src/base/config/directive.js';
 
 /** The whole effect of this directive is to refuse modules. */
-const ONLY_TOLD = ['enable-module-command'];
+const ONLY_TOLD = [
+  'enable-module-command',
+  // Monitoring asks servers of release 0.6.0 for it.
+  'replica-refuse-empty-master',
+];
 
 const SOURCE = fileURLToPath(new URL('../../../../src', import.meta.url));
 

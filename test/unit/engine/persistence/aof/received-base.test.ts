@@ -30,7 +30,8 @@ test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and res
   master.call('INCR', 'counter');
   world.advance(2000);
   expect(replica.server.persistenceStatus.aofRewrites).toBe(0);
-  expect(filesOf(replica, '.')).toEqual(['appendonlydir']);
+  const saved = kind === 'a filled' ? [expect.stringMatching(/^replaced-data-/)] : [];
+  expect(filesOf(replica, '.')).toEqual(['appendonlydir', ...saved]);
   expect(filesOf(replica, 'appendonlydir')).toEqual(
     ['2.base.rdb', '2.incr.aof', 'manifest'].map((name) => `appendonly.aof.${name}`),
   );
@@ -42,7 +43,7 @@ test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and res
 
 test('a power failure at any step leaves the old dataset or the new one, and the new one once the log counts', () => {
   const outcomes = new Set<string>();
-  for (let atMs = 0; atMs < 50; atMs++) {
+  for (let atMs = 0; atMs < 80; atMs++) {
     const { world, master, replica, restart } = setUp({}, atMs);
     replica.call('SET', 'own', 1);
     world.advance(1200);
