@@ -17,6 +17,7 @@ import {
   waitForMaster,
   writeThrough,
 } from '../support/procedures.js';
+import { needs } from '../support/programs.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
@@ -185,3 +186,21 @@ test(
     await waitFor(async () => !String(await send(voter, 'CLUSTER NODES')).includes(id));
   },
 );
+
+test('a replica has stock sentinels replace a stock master that comes back empty', TEST, async () => {
+  needs('redis');
+  const group = await startSentinelTopology(platform, {
+    servers: ['stock', 'vedette'],
+    sentinels: ['stock'],
+    quorum: 1,
+    downAfterMs: LONG_MS,
+    serverDirectives: (index) => (index === 0 ? [] : [GUARD]),
+  });
+  onTestFinished(() => group.close());
+  const [master, replica] = group.servers;
+  await writeKey(master, 1);
+  await waitFor(async () => String(await replica.call('PUBSUB', 'CHANNELS')).includes('hello'));
+  await comeBackEmpty(master);
+  await waitForMaster(group.sentinels, replica);
+  expect(await replica.call('GET', KEY)).toBe('value');
+});
