@@ -38,7 +38,7 @@ test('a healthy group gets advice and status 0, and the named replica takes over
   const { topology, master, replicas, args } = await group({ downAfterMs: 1000 });
   await replicas[1].call('CONFIG', 'SET', 'replica-priority', 1);
   await finds(args, 'one-host', 0, /vedette-sentinel/);
-  await finds(args, 'no-persistence', 0, /replica-refuse-empty-master yes/);
+  await finds(args, 'no-persistence', 0, /data-loss-guards yes/);
   const { output } = await vedette('status', ...args);
   expect(output.replace(/\s+/g, ' ')).toContain(`${addressOf(replicas[1])} would take over in about 1.1 s`);
   expect(output.split('\n').filter((line) => line.length > 80)).toEqual([]);

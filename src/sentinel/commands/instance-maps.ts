@@ -95,7 +95,7 @@ function fieldsOf(sentinel: Sentinel, instance: WatchedInstance): Fields {
   return fields;
 }
 
-function masterFields({ settings, configEpoch, replicas, peers }: MonitoredMaster): Fields {
+function masterFields({ settings, configEpoch, replicas, peers, history }: MonitoredMaster): Fields {
   const fields: Fields = [
     ['config-epoch', configEpoch],
     ['num-slaves', replicas.size],
@@ -105,6 +105,8 @@ function masterFields({ settings, configEpoch, replicas, peers }: MonitoredMaste
     const value = shown(settings);
     if (value !== null) fields.push([name, value]);
   }
+  if (history.holders.size > 0)
+    fields.push(['history-holders', [...history.holders].map(({ name }) => name).join()]);
   return fields;
 }
 

@@ -263,7 +263,7 @@ export const OVERLOADS: Readonly<Record<string, Mistake>> = {
   'a guarded replica restarts empty, and gets no snapshot': {
     at: 'replicas',
     fits: (layout) => withPassword(layout) && !layout.isDurable,
-    lines: ['replica-refuse-empty-master yes', 'cluster-replica-validity-factor 0'],
+    lines: ['cluster-replica-validity-factor 0'],
     make: both(run('CONFIG SET masterauth wrong', 'CONFIG REWRITE'), (bench, name) => {
       bench.hostOf(name).disk.removeTree(`/${name}/dump.rdb`);
       restart(bench, name);

@@ -105,7 +105,7 @@ function ownRefusal(replica: Candidate, { limits }: Group): string | null {
   const factor = setting('cluster-replica-validity-factor', CLUSTER_DEFAULTS.validityFactor);
   if (info.get('replica_dataset') === 'unsynchronised')
     return describeRefusal({ kind: 'never-synchronised' });
-  if (factor === 0 || limits.membersOnly || info.get('empty_master') === 'refused') return null;
+  if (factor === 0 || limits.membersOnly || replica.isHolder) return null;
   if (facts.masterLinkDownMs < 0) return describeRefusal({ kind: 'never-synchronised' });
   const maxMasterLinkDownMs =
     1000 * setting('repl-ping-replica-period', CLUSTER_DEFAULTS.pingSeconds) +

@@ -14,7 +14,8 @@ const SILENT_SECONDS = 4;
 
 export function candidateOf(replica: Server, group: readonly Server[], preferences: Preferences): Candidate {
   const isLinked = linkOf(replica, group);
-  return { ...replica, isLinked, facts: replicaFacts(replica, group[0], isLinked, preferences) };
+  const isHolder = replica.info.get('empty_master') === 'refused';
+  return { ...replica, isLinked, isHolder, facts: replicaFacts(replica, group[0], isLinked, preferences) };
 }
 
 /**

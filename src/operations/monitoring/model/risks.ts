@@ -163,7 +163,10 @@ export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
 }
 
 /** The loss beyond the last moments of writes, which asynchronous replication always risks. */
-function lossAt({ address, answer, info, facts, isLinked }: Candidate, master: Server): string | null {
+function lossAt(
+  { address, answer, info, facts, isLinked, isHolder }: Candidate,
+  master: Server,
+): string | null {
   if (facts.dataGeneration === 0) {
     const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
     return isEmpty
@@ -171,7 +174,7 @@ function lossAt({ address, answer, info, facts, isLinked }: Candidate, master: S
       : `${address} has not synchronized with the master, so its data may be stale or unrelated`;
   }
   // All links break with the master.
-  if (isLinked !== false || !master.isAlive || info.get('empty_master') === 'refused') return null;
+  if (isLinked !== false || !master.isAlive || isHolder) return null;
   const since = facts.masterLinkDownMs > 0 ? ` for ${formatDuration(facts.masterLinkDownMs)}` : '';
   return `${address} has had no link to the master${since}, so all writes since then would be lost`;
 }

@@ -13,6 +13,7 @@ import {
   type Doubt,
   type Election,
 } from './election.js';
+import { holdAt } from './guards.js';
 import { isLocalReplica, isPingRefused, isReached, viewOf } from './sentinel-views.js';
 import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, refusesPing } from './writes.js';
@@ -107,7 +108,8 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     refusals.set(replica.address, refusal);
     const isUnseen = code === 'no-answer' || code === 'login-refused';
     const known = { ...replica.facts, suspected: !replica.isAlive || lost.has(replica) };
-    if (isOurs) return { ...known, promotionRefused: refusal ?? known.promotionRefused };
+    const historyProblem = historyProblemOf(replica, view, group);
+    if (isOurs) return { ...known, historyProblem, promotionRefused: refusal ?? known.promotionRefused };
     return { ...stockFacts(known), promotionRefused: isUnseen ? reason : null };
   });
   const ranking = rankReplicas(facts, { ...limits, membersOnly: isOurs && limits.membersOnly });
@@ -140,6 +142,18 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     winner,
     substitutes: ranked.slice(1, followed < 0 ? undefined : followed + 1),
   };
+}
+
+/** When the master has lost the data, a sentinel prefers a stale copy to none. */
+function historyProblemOf(
+  replica: Candidate,
+  view: SentinelView,
+  { master, replicas }: Group,
+): string | null {
+  const hold = replica.isAlive ? holdAt(view, replica, master) : null;
+  const isBetter = (other: Candidate): boolean =>
+    other.isHolder && other.facts.priority !== 0 && holdAt(view, other, master) === null;
+  return hold === null || (replica.isHolder && !replicas.some(isBetter)) ? null : hold.reason;
 }
 
 export function monitorsOtherServer(sentinel: Peer, { name, master, replicas }: Group): boolean {

@@ -2,6 +2,7 @@
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
 import type { Answer, Readings, SentinelView } from '../reading/reading.js';
+import { hasLostData, holdAt, holdersAt } from './guards.js';
 import { candidateOf } from './replica-facts.js';
 import {
   flagsOf,
@@ -19,9 +20,11 @@ import {
   isSignOfLife,
   isVedette,
   majorityOf,
+  type Candidate,
   type Group,
   type Peer,
   type Server,
+  type Stranger,
   type Topology,
 } from './topology.js';
 
@@ -183,15 +186,20 @@ function groupOf(
   const master = servers[0];
   const { fields } = latest[0].view;
   const preferredZone = fields.get('preferred-zone') ?? '';
+  const strangers = servers
+    .filter(({ address }) => !named.includes(address))
+    .flatMap((server) => strangerOf(server, master, watchers) ?? []);
+  const holders = latest.flatMap(({ view }) => (view.master === masterAddress ? holdersAt(view) : []));
   const replicas = servers
     .slice(1)
+    .filter((server) => !strangers.some((stranger) => stranger.server === server))
     // The master may be known under a second address.
     .filter(({ answer }) => answer === null || answer.id !== master.answer?.id)
     .sort((a, b) => compareAddresses(a.address, b.address))
     .map((replica) => {
       const priority = numberIn(replica.info, 'slave_priority') ?? 100;
       const candidate = candidateOf(replica, servers, { priority, preferredZone });
-      return { ...candidate, disagreement: roleDisagreement(replica, master) };
+      return { ...withHolders(candidate, holders), disagreement: roleDisagreement(replica, master) };
     });
   const ids = new Set(watchers.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
   const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
@@ -209,16 +217,16 @@ function groupOf(
   const isDurable = servers.some(({ info }) => info.has('durable_state'));
   // A master that only refuses the sentinels still serves its clients.
   const isLoginRefused = watchers.some(({ view }) => isPingRefused(view.fields));
-  const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
   return {
     name,
     master,
     replicas,
+    strangers,
     limits: {
       maxSilentMs: Infinity,
       maxInfoAgeMs: Infinity,
       // A link that is down now is down for longer when the sentinels suspect the master.
-      maxMasterLinkDownMs: hasLostData
+      maxMasterLinkDownMs: hasLostData({ replicas })
         ? Infinity
         : (LINK_DOWN_FACTOR - Number(master.isAlive)) * downAfterMs + masterDownMs,
       membersOnly: isDurable,
@@ -236,6 +244,23 @@ function groupOf(
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
   };
+}
+
+/** One sentinel's verdict is enough, because advice for a replica could destroy another group's data. */
+function strangerOf(server: Server, master: Server, watchers: readonly Watcher[]): Stranger | null {
+  const holds = watchers.flatMap(({ view }) => holdAt(view, server, master) ?? []);
+  const hold =
+    holds.find(({ kind }) => kind === 'foreign') ??
+    holds.find(({ kind }) => kind === 'unknown' && server.answer !== null);
+  return hold === undefined ? null : { ...hold, server };
+}
+
+/** After the master has lost data, the sentinels prefer the servers that have them, a former master included. */
+function withHolders(replica: Candidate, holders: readonly string[]): Candidate {
+  if (holders.length === 0) return replica;
+  const isHolder = replica.isHolder || holders.includes(replica.address);
+  const change = isHolder ? { dataGeneration: 1, promotionRefused: null } : { dataGeneration: 0 };
+  return { ...replica, isHolder, facts: { ...replica.facts, ...change } };
 }
 
 /** With a quorum of 1 a sentinel that is cut off agrees with itself, but it cannot act. */

@@ -188,6 +188,7 @@ export const FINDING_CODES = [
   'master-down',
   'uncovered-slots',
   'data-differ',
+  'blocked-by-guard',
   'wrong-master',
   'copied-sentinel-file',
   'copied-node-file',

@@ -35,6 +35,19 @@ export interface Candidate extends Server {
   readonly facts: ReplicaFacts;
   /** The master's writes arrive at it; null if it does not tell. */
   readonly isLinked: boolean | null;
+  /** It has data that the master has lost, according to its own guard or a sentinel's. */
+  readonly isHolder: boolean;
+}
+
+/** Why a sentinel does not promote or reconfigure a server. */
+export interface Hold {
+  readonly kind: 'stale' | 'ahead' | 'foreign' | 'unknown';
+  readonly reason: string;
+}
+
+/** A server at the address of a replica that is not known to be the group's. */
+export interface Stranger extends Hold {
+  readonly server: Server;
 }
 
 export interface Group {
@@ -45,6 +58,8 @@ export interface Group {
   readonly isNamedShard?: boolean;
   readonly master: Server;
   readonly replicas: readonly Candidate[];
+  /** Only under sentinels. They are not among the replicas. */
+  readonly strangers?: readonly Stranger[];
   readonly limits: EligibilityLimits;
   readonly electors: 'sentinels' | 'masters' | 'servers';
   /** All that have a vote in a failover of this master. */

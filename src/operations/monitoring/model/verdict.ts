@@ -9,6 +9,7 @@ import { clusterElection } from './cluster-election.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
 import { acceptsWrites } from './facts/fact.js';
 import { blame, blameFaulty } from './findings/rule.js';
+import { hasLostData } from './guards.js';
 import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, wrongSuspicion, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
@@ -107,7 +108,7 @@ function causeOfOutage(group: Group, obstacle: string | null): Outage | null {
   const isPowerless = electors === 'sentinels' && (obstacle !== null || electsByItself(master));
   if (suspicion === null || isPowerless || !master.isAlive || (own !== null && master.answer === null))
     return own;
-  return own !== null && refusesPing(master)
+  return own !== null && (refusesPing(master) || hasLostData(group))
     ? own
     : { title: 'The voters consider a running master down', text: suspicion };
 }

@@ -3,6 +3,7 @@ import { counted, formatBytes } from '../format.js';
 import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../reading/member-text.js';
 import type { Doubt } from './election.js';
+import { hasLostData } from './guards.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 /** Why a master takes no writes. */
@@ -58,8 +59,8 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
   if (answer === null && problem?.kind === 'unexpected') return because(`it replies "${problem.text}"`);
   if (info.get('role') === 'slave') return because('it acts as a replica', 'The named master is a replica');
   if (info.get('loading') === '1') return because('it is loading its data', 'A master is loading its data');
-  if (replicas.some((replica) => replica.info.get('empty_master') === 'refused'))
-    return because('it has come back empty', 'A master has restarted without its data');
+  if (hasLostData({ replicas }))
+    return because('it lacks data that a replica has', 'A master has lost data, and must be replaced');
   if (hasFailedDisk(master)) return DISK_FAILS;
   if (demandsTooManyReplicas(master, replicas))
     return because(

@@ -33,7 +33,7 @@ const SETTINGS = [
     'min-replicas-max-lag',
     'min-replicas-to-acknowledge',
     'durable-election-timeout',
-    'replica-refuse-empty-master',
+    'data-loss-guards',
   ],
   ...[
     'cluster-node-timeout',

@@ -48,7 +48,7 @@ test('protected mode is named, and not the passwords of the sentinels', async ()
 });
 
 test('a dead master without persistence is not started before its replicas are safe', async () => {
-  const bench = started();
+  const bench = started({}, () => ['data-loss-guards no']);
   for (const name of ['sentinel-2', 'sentinel-3', 'server-1']) bench.world.kill(name);
   bench.world.advance(3000);
   const status = await bench.status();

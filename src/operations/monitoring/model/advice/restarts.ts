@@ -1,6 +1,7 @@
-/** The start of a server that is down. Replicas copy whatever their master comes back with, so that start is not always safe. Pure. */
+/** The start of a server that is down. Replicas without guards copy whatever their master comes back with, so that start is not always safe. Pure. */
 import type { Scene } from '../findings/rule.js';
-import { settingOf, type Group, type Peer } from '../topology.js';
+import { failsOverOnRefusal, isGuarded, lacksDataset } from '../guards.js';
+import type { Group, Peer } from '../topology.js';
 import { advice, processStep, type Step } from './step.js';
 
 export function startOf(server: Peer, { groups, shell }: Scene): Step {
@@ -15,7 +16,10 @@ export function startOf(server: Peer, { groups, shell }: Scene): Step {
   return processStep(text, 'start', [address], 'discards');
 }
 
-function mayEraseReplicas({ master, replicas, limits }: Group): boolean {
+function mayEraseReplicas(group: Group): boolean {
+  const { master, replicas, limits } = group;
   if (limits.membersOnly || master.lastAnswer?.settings.get('appendonly') === 'yes') return false;
-  return replicas.some((replica) => settingOf(replica, 'replica-refuse-empty-master') !== 'yes');
+  if (replicas.every(lacksDataset)) return false;
+  const running = replicas.filter(({ isAlive }) => isAlive);
+  return !running.every(isGuarded) || !failsOverOnRefusal({ ...group, replicas: running });
 }

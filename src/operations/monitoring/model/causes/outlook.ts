@@ -1,6 +1,7 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../format.js';
 import type { Scene } from '../findings/rule.js';
+import { hasLostData } from '../guards.js';
 import type { Cause, Health } from '../status.js';
 import { hasAddress, type Server } from '../topology.js';
 import { takesClients } from '../writes.js';
@@ -31,7 +32,8 @@ function outage(scene: Scene): string {
     return `It is unknown whether clients can write${where}.`;
   if (stopped.every(({ master }) => isOnlyFull(master)))
     return `New clients cannot connect to the master${where}, but those that are connected may still write.`;
-  if (stopped.every(({ master, verdict }) => master.isSuspected && verdict.acceptsWrites.value === true))
+  const isDoomed = (group: Groups[number]): boolean => group.master.isSuspected || hasLostData(group);
+  if (stopped.every((group) => isDoomed(group) && group.verdict.acceptsWrites.value === true))
     return `Writes${where} still succeed at the master, but a failover would lose them.`;
   if (
     stopped.every(

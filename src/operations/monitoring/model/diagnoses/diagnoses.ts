@@ -5,6 +5,7 @@
 import type { Rule } from '../findings/rule.js';
 import { ADDRESS_DIAGNOSES } from './addresses.js';
 import { CLUSTER_DIAGNOSES } from './cluster.js';
+import { GUARD_BLOCKS } from './guard-blocks.js';
 import { lostHistories } from './lost-history.js';
 import { REPLICATION_DIAGNOSES } from './replication.js';
 import { SENTINEL_FILE_DIAGNOSES } from './sentinel-files.js';
@@ -12,6 +13,7 @@ import { SENTINEL_LOGIN_DIAGNOSES } from './sentinel-logins.js';
 
 export const DIAGNOSES: readonly Rule[] = [
   lostHistories,
+  ...GUARD_BLOCKS,
   ...SENTINEL_FILE_DIAGNOSES,
   ...SENTINEL_LOGIN_DIAGNOSES,
   ...REPLICATION_DIAGNOSES,

@@ -4,6 +4,7 @@ import { numberIn } from '../../reading/member-text.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { addressesOf, serversOf, type Observation, type Scene } from '../findings/rule.js';
+import { isGuarded } from '../guards.js';
 import type { Group, Server } from '../topology.js';
 import { keyCount } from '../writes.js';
 
@@ -25,7 +26,7 @@ export function* lostHistories({ groups }: Scene): Iterable<Observation> {
       severity: replicas.some(({ isLinked }) => isLinked === true) ? 'advice' : 'at-risk',
       title: 'A master may lack data that a replica has',
       members: [master.address],
-      reason: `${enumerated(sizes)}. A replica that reconnects replaces its data with the master's.`,
+      reason: `${enumerated(sizes)}. A replica that reconnects ${holders.every(isGuarded) ? 'may replace' : 'replaces'} its data with the master's.`,
       evidence: holders.map(({ address }) =>
         fact(`${master.address} continues the history of ${address}`, false, 'INFO replication'),
       ),
@@ -62,13 +63,14 @@ function discarding(step: Step): Step {
     : step;
 }
 
-/** A durable replica refuses a master that lacks its writes, and so does one with `replica-refuse-empty-master`. */
+/** A durable replica refuses a master that lacks its writes, and a guard that has noticed the loss has its own finding. */
 function endangeredReplicas({ master, replicas, limits }: Group): Server[] {
   if (limits.membersOnly || master.answer?.info.get('role') !== 'master') return [];
   return replicas.filter(
     (replica) =>
       replica.answer?.info.get('master_link_status') === 'down' &&
       replica.info.get('empty_master') !== 'refused' &&
+      !replica.info.has('resync_blocked') &&
       keyCount(replica.info, 'keys') > 0 &&
       !continuesHistory(master, replica) &&
       (keyCount(replica.info, 'keys') > keyCount(master.info, 'keys') || hasRestartedSince(master, replica)),

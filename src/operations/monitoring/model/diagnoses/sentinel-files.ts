@@ -225,11 +225,13 @@ function* copiedFiles(scene: Scene): Iterable<Observation> {
     const reported = holders.flatMap(
       ({ answer }) => answer?.info.get('sentinel_duplicates')?.split(',') ?? [],
     );
-    // A sentinel has one subscription for each name under which it monitors a server.
+    // A sentinel has one subscription for each name and each address under which it monitors a server.
     const hasTwins = groups.some(({ master }) => {
-      const names = sentinel.answer?.masters.filter((view) => view.fields.get('runid') === master.id);
+      const entries = (sentinel.answer?.masters ?? [])
+        .flatMap(({ fields, replicas }) => [fields, ...replicas])
+        .filter((fields) => fields.get('runid') === master.id);
       const subscribers = master.answer?.checks.rights?.subscribers ?? [];
-      return subscribers.filter((each) => id.startsWith(each.id)).length > Math.max(1, names?.length ?? 1);
+      return subscribers.filter((each) => id.startsWith(each.id)).length > Math.max(1, entries.length);
     });
     if (processes.size < 2 && reported.length === 0 && !hasTwins) continue;
     const addresses = [...new Set([address, ...processes.values(), ...reported])].sort(compareAddresses);

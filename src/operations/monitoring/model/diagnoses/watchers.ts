@@ -2,7 +2,7 @@
 import type { SentinelView } from '../../reading/reading.js';
 import { effectsAt, failoverEffects, type Blame, type Scene } from '../findings/rule.js';
 import { viewOf } from '../sentinel-views.js';
-import type { Peer } from '../topology.js';
+import type { Group, Peer } from '../topology.js';
 
 export type JudgedGroup = Scene['groups'][number];
 
@@ -11,7 +11,7 @@ export function sentinelGroups({ groups }: Scene): JudgedGroup[] {
 }
 
 /** The sentinels that answer, and monitor a master of this name. */
-export function watchersOf({ name, voters }: JudgedGroup): { sentinel: Peer; view: SentinelView }[] {
+export function watchersOf({ name, voters }: Group): { sentinel: Peer; view: SentinelView }[] {
   return voters.flatMap((sentinel) => {
     const view = viewOf(sentinel, name);
     return view === undefined ? [] : { sentinel, view };

@@ -6,6 +6,7 @@ import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, type Step } from '../advice/step.js';
 import { answers } from '../facts/fact.js';
 import { replicationLink } from '../facts/links.js';
+import { hasLostData } from '../guards.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
 import { keyCount } from '../writes.js';
@@ -77,10 +78,12 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
     groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id, address }) => id || address)),
   );
   const sentinels = new Set<Peer>(topology.sentinels);
+  const failed = new Set<Peer>(groups.filter(hasLostData).map(({ master }) => master));
   const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
   for (const member of [...allServers(topology), ...sentinels]) {
     const { problem, isAlive, isSuspected } = member;
-    if (isOverloaded(member)) continue;
+    // The voters reach a master that has lost data, although they mark it as down.
+    if (isOverloaded(member) || (problem === null && failed.has(member))) continue;
     const isSentinel = sentinels.has(member);
     const common = { severity: 'advice', members: [member.address], evidence: [answers(member)] } as const;
     const announce = isSentinel

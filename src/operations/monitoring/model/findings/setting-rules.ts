@@ -2,6 +2,7 @@
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { formatBytes, formatDuration } from '../../format.js';
 import { advice, inWords, type Step } from '../advice/step.js';
+import { failsOverOnRefusal, isGuarded } from '../guards.js';
 import { viewOf } from '../sentinel-views.js';
 import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
 import { addressesOf, allServers, serversOf, type Observation, type Rule, type Scene } from './rule.js';
@@ -11,7 +12,7 @@ export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, sm
 /** A replica with another value behaves differently when it has become master. */
 const GROUP_SETTINGS = [
   ...['maxmemory', 'maxmemory-policy', 'databases', 'appendonly', 'min-replicas-to-write'],
-  ...['min-replicas-to-acknowledge', 'replica-refuse-empty-master'],
+  ...['min-replicas-to-acknowledge', 'data-loss-guards'],
 ];
 const CLUSTER_SETTINGS = [
   ...['cluster-node-timeout', 'cluster-require-full-coverage', 'cluster-replica-validity-factor'],
@@ -35,7 +36,7 @@ const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string
   maxmemory: (values) => (values.includes('0') ? '0' : String(maxOf(values.map(Number)))),
   'maxmemory-policy': (values) => (commonest(values) === 'noeviction' ? 'noeviction' : null),
   appendonly: () => 'yes',
-  'replica-refuse-empty-master': () => 'yes',
+  'data-loss-guards': () => 'yes',
   'min-replicas-to-write': () => null,
   'min-replicas-to-acknowledge': () => null,
   'cluster-require-full-coverage': () => null,
@@ -112,21 +113,23 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
     const { master, replicas, limits } = group;
     const isVolatile = settingOf(master, 'save') === '' && settingOf(master, 'appendonly') === 'no';
     if (!isVolatile || limits.membersOnly) continue;
-    const guard = 'replica-refuse-empty-master';
-    const answering = serversOf(group).filter(({ answer }) => answer !== null);
-    const canGuard = replicas.length > 0 && answering.every(isVedette);
-    const unguarded = answering.filter((server) => settingOf(server, guard) !== 'yes');
-    if (canGuard && unguarded.every((server) => server === master)) continue;
+    const guard = 'data-loss-guards';
+    const isOff = (server: Peer): boolean => settingOf(server, guard) === 'no';
+    const unguarded = replicas.filter((replica) => replica.answer !== null && !isGuarded(replica));
+    const canGuard = failsOverOnRefusal(group) && unguarded.every(isOff);
+    if (canGuard && unguarded.length === 0) continue;
     yield {
       code: 'no-persistence',
       severity: 'advice',
       title: 'A master has neither persistence nor protection against an empty restart',
       members: [master.address],
-      reason: 'If it restarts before a failover, it comes back empty and its replicas copy that.',
+      reason: 'If it restarts before a failover, it comes back empty and its replicas may copy that.',
       commands: [
         KEEP_CHANGE,
         ...(canGuard
-          ? unguarded.map((server) => shell.set(server, guard, 'yes'))
+          ? serversOf(group)
+              .filter(isOff)
+              .map((server) => shell.set(server, guard, 'yes'))
           : [shell.set(master, 'appendonly', 'yes')]),
       ],
     };
