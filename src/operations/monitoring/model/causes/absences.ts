@@ -4,7 +4,7 @@ import { partsOf } from '../../reading/member-text.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, type Step } from '../advice/step.js';
 import { answers, type Fact } from '../facts/fact.js';
-import { describeAbsence } from '../findings/member-rules.js';
+import { describeAbsence, RESUME } from '../findings/member-rules.js';
 import { allServers, type Observation, type Scene } from '../findings/rule.js';
 import type { Peer } from '../topology.js';
 import { concernedBy, type Draft } from './draft.js';
@@ -41,9 +41,7 @@ export function absentInstances(scene: Scene): Absence[] {
         if (member.problem?.isUnresolved === true) return [REPAIR_NAME_SERVER];
         const step = sentinels.has(member) ? scene.shell.start(member, 'sentinel') : startOf(member, scene);
         return [
-          ...(member.problem?.isReached === true
-            ? [advice('Resume the process, or end it if it does not recover.')]
-            : []),
+          ...(member.problem?.isReached === true ? [RESUME] : []),
           ...(step.kind === 'command' ? [advice('Start it with its service, or on its own host with:')] : []),
           step,
         ];

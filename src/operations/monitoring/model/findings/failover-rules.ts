@@ -10,7 +10,7 @@ import type { Candidate, Group, Peer, Server } from '../topology.js';
 import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
 import { isOverloaded, relieve } from './client-rules.js';
 import { mendOrders } from './evidence-rules.js';
-import { describeAbsence, describeDenial } from './member-rules.js';
+import { describeAbsence, describeDenial, RESUME } from './member-rules.js';
 import {
   allServers,
   blame,
@@ -94,7 +94,9 @@ function* masterDown(scene: Scene): Iterable<Observation> {
       commands:
         relieve(master, shell) ??
         (stopped.length > 0 && (!master.isAlive || lacksReplicas(master))
-          ? stopped.map((server) => startOf(server, scene))
+          ? stopped.map((server) =>
+              server.problem?.isReached === true && !shell.isManaged ? RESUME : startOf(server, scene),
+            )
           : unblock(master, replicas, shell)),
       causedBy: blamesForOutage(group, scene),
     };

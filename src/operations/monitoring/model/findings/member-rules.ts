@@ -24,6 +24,9 @@ import { leftOverIn } from './voter-rules.js';
 
 export const MEMBER_RULES: readonly Rule[] = [absentMembers, disagreements, brokenReplication];
 
+/** A process that hangs still has its port, so it cannot be started. */
+export const RESUME = advice('Resume the process, or end it if it does not recover.');
+
 /** What this program has seen of an instance that is down, in sentences. */
 export function describeAbsence(problem: Problem | null): string {
   if (problem === null) return 'No answer has come from there.';
