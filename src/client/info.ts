@@ -30,3 +30,23 @@ export function keyCountsIn(info: InfoFields): Map<number, number> {
 export function keyCountIn(info: InfoFields): number {
   return [...keyCountsIn(info).values()].reduce((sum, count) => sum + count, 0);
 }
+
+export interface KeyCounts {
+  readonly total: number;
+  /** Without a time to live. Only a write removes those. */
+  readonly persistent: number;
+}
+
+/** A malformed line counts as no keys. */
+export function countKeys(info: InfoFields): KeyCounts {
+  let [total, persistent] = [0, 0];
+  for (const [name, value] of info) {
+    if (!/^db\d+$/.test(name)) continue;
+    const counts = fieldsOfValue(value);
+    const [keys, expires] = [Number(counts.get('keys')), Number(counts.get('expires') ?? 0)];
+    if (!Number.isSafeInteger(keys) || !(expires >= 0 && expires <= keys)) continue;
+    total += keys;
+    persistent += keys - expires;
+  }
+  return { total, persistent };
+}

@@ -3,13 +3,14 @@
  *
  * Snapshots store the histories, because PSYNC's single id does not outlast FLUSHALL, a freed backlog or a second restart.
  */
+import type { KeyCounts } from '../../client/info.js';
 import { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { HISTORIES_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import { forksOf, toOffset, type PreviousHistory } from '../identity.js';
-import { formatHistories, historyOf, parseHistories, type KeyCounts } from './master-report.js';
+import { formatHistories, historyOf, parseHistories } from './master-report.js';
 import { kindOfCommand } from './stream-commands.js';
 import type { SharedPoint, Tail } from './verdict.js';
 

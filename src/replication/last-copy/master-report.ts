@@ -1,13 +1,7 @@
 /** What a replica learns about its master's dataset before PSYNC, and the texts in which it travels. Pure. */
-import { fieldsOfValue, type InfoFields } from '../../client/info.js';
+import { countKeys, type InfoFields, type KeyCounts } from '../../client/info.js';
 import { parseJsonObject } from '../../failover/durable/json-object.js';
 import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
-
-export interface KeyCounts {
-  readonly total: number;
-  /** Without a time to live. Only a write removes those. */
-  readonly persistent: number;
-}
 
 export interface MasterProcess {
   readonly runId: string;
@@ -83,13 +77,7 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
   const present = historyOf(info.get('master_replid'), number('master_repl_offset') + 1);
   const runId = info.get('run_id');
   if (present.length === 0 || runId === undefined) return null;
-  const keys = { total: 0, persistent: 0 };
-  for (const [name, value] of info) {
-    if (!/^db\d+$/.test(name)) continue;
-    const counts = fieldsOfValue(value);
-    keys.total += Number(counts.get('keys'));
-    keys.persistent += Number(counts.get('keys')) - Number(counts.get('expires'));
-  }
+  const keys = countKeys(info);
   const hasLog = number('aof_enabled') === 1;
   // An AOF with commands that leave no keys shows that they were deleted.
   const hasStartedEmpty = hasLog

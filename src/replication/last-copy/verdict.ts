@@ -5,8 +5,9 @@
  * chosen the master, and the replica must follow it. After a restart nobody has chosen the shorter history, and a failover
  * can still keep the longer one. A refusal causes that failover, so a replica that is merely stale must not refuse.
  */
+import type { KeyCounts } from '../../client/info.js';
 import type { PreviousHistory } from '../identity.js';
-import type { KeyCounts, MasterProcess, MasterReport } from './master-report.js';
+import type { MasterProcess, MasterReport } from './master-report.js';
 
 /** Replicas connect again within this time. A master that has served for longer without one has the data that clients expect. */
 export const RETURN_MS = 60_000;

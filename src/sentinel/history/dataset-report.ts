@@ -1,12 +1,6 @@
 /** What INFO says about a server's process and dataset. Stock servers report all of this, except `isGuarded`. */
-import { fieldsOfValue } from '../../client/info.js';
+import { countKeys, type KeyCounts } from '../../client/info.js';
 import { NO_REPLICATION_ID } from '../../replication/identity.js';
-
-export interface KeyCount {
-  readonly all: number;
-  /** The keys without an expiry. Only their number stays the same while a server is down. */
-  readonly permanent: number;
-}
 
 export interface DatasetReport {
   readonly runId: string;
@@ -19,7 +13,7 @@ export interface DatasetReport {
   readonly offset: number;
   /** The last offset that it shares with the history of its second id. */
   readonly forkOffset: number;
-  readonly keys: KeyCount;
+  readonly keys: KeyCounts;
   readonly hasAof: boolean;
   /** The process has loaded no key at its start. False if it does not say so. */
   readonly hasStartedEmpty: boolean;
@@ -49,17 +43,6 @@ export function parseDatasetReport(fields: ReadonlyMap<string, string>): Dataset
     isLoading: fields.get('loading') === '1',
     isGuarded: fields.get('data_loss_guards') === 'yes',
   };
-}
-
-function countKeys(fields: ReadonlyMap<string, string>): KeyCount {
-  let [all, expiring] = [0, 0];
-  for (const [name, value] of fields) {
-    if (!/^db[0-9]+$/.test(name)) continue;
-    const parts = fieldsOfValue(value);
-    all += countIn(parts.get('keys'));
-    expiring += countIn(parts.get('expires'));
-  }
-  return { all, permanent: Math.max(0, all - expiring) };
 }
 
 /** 0 for a missing, negative or malformed number. */

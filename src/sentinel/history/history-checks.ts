@@ -110,9 +110,9 @@ export class HistoryChecks {
     const { history, dataset, record } = master;
     const { lineage, progress, restart: previous } = history;
     if (dataset === null || !this.sentinel.hasGuards) return;
+    const facts = this.#factsOf(master, dataset);
     const isNew = record !== null && ![record.runId, previous?.loaded.runId].includes(dataset.runId);
     if (isNew && !dataset.isLoading && progress.latest !== null) {
-      const facts = this.#factsOf(master, dataset);
       // A master that restarts again has lost at least what it had lost before.
       const earlier = history.holders.size > 0 ? previous : null;
       const isAfterLoss = earlier !== null && dataset.ids.includes(earlier.loaded.ids[0]);
@@ -127,8 +127,7 @@ export class HistoryChecks {
       for (const replica of master.replicas.values()) this.sentinel.reports.askSince(replica, seenMs);
     }
     // A server that follows one of its replicas has been replaced already.
-    const isReplaced = [...master.replicas.values()].some(({ address }) => master.follows(address));
-    if (!isRecent(dataset) || isReplaced || master.isDurable) history.restart = null;
+    if (!isRecent(dataset) || facts.follows === 'group' || master.isDurable) history.restart = null;
   }
 
   #findHolders(master: MonitoredMaster): void {

@@ -33,7 +33,7 @@ export class HistoryStore {
     const { history, servers, suspected } = master;
     const { lineage, progress } = history;
     if (!this.sentinel.hasGuards || progress.latest === null) return;
-    const magnitude = Math.ceil(Math.log(1 + progress.latest.keys.all) / Math.log(KEY_COUNT_FACTOR));
+    const magnitude = Math.ceil(Math.log(1 + progress.latest.keys.total) / Math.log(KEY_COUNT_FACTOR));
     const records = servers.map(({ record }) => `${record?.runId} ${record?.past} ${record?.position?.id}`);
     const signature = [lineage.latestId, suspected, magnitude, ...records].join();
     if (signature === history.signature) return;

@@ -1,10 +1,10 @@
 /** When the group's history reached which position, as far as a sentinel has seen it. Pure. */
-import type { KeyCount } from './dataset-report.js';
+import type { KeyCounts } from '../../client/info.js';
 import type { GroupLineage, Position } from './group-lineage.js';
 
 export interface Sample extends Position {
   readonly atMs: number;
-  readonly keys: KeyCount;
+  readonly keys: KeyCounts;
 }
 
 /** The samples that are kept for one window. */

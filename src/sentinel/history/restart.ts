@@ -23,7 +23,7 @@ export interface Restart {
 }
 
 export function isRecent(master: DatasetReport): boolean {
-  return master.uptimeMs < MAX_UPTIME_MS || master.keys.all === 0;
+  return master.uptimeMs < MAX_UPTIME_MS || master.keys.total === 0;
 }
 
 /** @param server a server of the group, by a report from after the restart */
@@ -36,13 +36,13 @@ export function hasMoreThan(restart: Restart, server: ServerFacts, group: GroupR
   const hasCopied = lineage.generationOf(position.id) > lineage.generationOf(before.id);
   if (hasCopied || (server.link !== 'none' && lineage.positionOf(dataset) === null)) return false;
   const isUpToDate = !lineage.isBefore(position, before);
-  if (loaded.keys.all === 0) return dataset.keys.all > 0 && (isUpToDate || before.keys.all > 0);
+  if (loaded.keys.total === 0) return dataset.keys.total > 0 && (isUpToDate || before.keys.total > 0);
   if (restart.position !== null && !loaded.hasAof) return lineage.isBefore(restart.position, position);
-  if (restart.position === null && restart.isOtherServer) return dataset.keys.all > 0;
+  if (restart.position === null && restart.isOtherServer) return dataset.keys.total > 0;
   if (!isUpToDate) return false;
   // A snapshot without an id can have any age. After a cold start that holds for the replicas' files too.
   if (!loaded.hasAof && server.link !== 'none') return true;
   // An AOF is complete unless the machine has failed. Commands since the start may have deleted keys.
-  const missing = dataset.keys.permanent - loaded.keys.permanent;
-  return missing > Math.min(loaded.commandCount, loaded.keys.permanent);
+  const missing = dataset.keys.persistent - loaded.keys.persistent;
+  return missing > Math.min(loaded.commandCount, loaded.keys.persistent);
 }

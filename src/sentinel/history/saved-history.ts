@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { ANNOTATION } from '../../base/config/rewriter.js';
 
-const KEYS = v.object({ all: v.number(), permanent: v.number() });
+const KEYS = v.object({ total: v.number(), persistent: v.number() });
 const POSITION = { id: v.string(), offset: v.number() };
 const RECORD = v.object({
   runId: v.string(),

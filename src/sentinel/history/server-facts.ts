@@ -30,7 +30,7 @@ export function serverFactsOf(
   return {
     dataset,
     record: server.record,
-    follows: server.role === 'master' ? 'nobody' : followedBy(server),
+    follows: followedBy(server),
     link: server.role === 'master' ? 'none' : linkOf(server),
     isOutdated: (server.infoAsOfMs ?? 0) < (master.history.progress.latest?.atMs ?? 0),
     isMasterItself: isSameProcess(server, master.promotedReplica ?? master),
@@ -56,10 +56,11 @@ function linkOf({ reportedRole, masterLinkUp, masterLinkDownMs }: Replica): Serv
   return masterLinkUp ? 'up' : 'lost';
 }
 
-function followedBy(replica: Replica): ServerFacts['follows'] {
-  if (replica.reportedRole === 'master') return 'nobody';
-  const followed = replica.master.servers.find(({ address }) => replica.follows(address));
-  if (followed === undefined) return replica.followsMasterUnderAlias ? 'group' : 'outsider';
+function followedBy(server: Server): ServerFacts['follows'] {
+  if (server.reportedRole === 'master') return 'nobody';
+  const followed = groupOf(server).servers.find(({ address }) => server.follows(address));
+  if (followed === undefined)
+    return server.role === 'replica' && server.followsMasterUnderAlias ? 'group' : 'outsider';
   return followed.role === 'replica' && followed.isOutsider ? 'foreign' : 'group';
 }
 

@@ -5,7 +5,8 @@
  * unrelated server that has got its address. So such a server counts as the group's only if nothing ties it to another group,
  * and it has the configuration file and about the keys of its predecessor. Otherwise the sentinel leaves it alone.
  */
-import type { DatasetReport, KeyCount } from './dataset-report.js';
+import type { KeyCounts } from '../../client/info.js';
+import type { DatasetReport } from './dataset-report.js';
 import type { GroupLineage, Position } from './group-lineage.js';
 import type { Progress } from './progress.js';
 
@@ -13,7 +14,7 @@ import type { Progress } from './progress.js';
 export interface ServerRecord {
   readonly runId: string;
   readonly configFile: string;
-  readonly keys: KeyCount;
+  readonly keys: KeyCounts;
   readonly position: Position | null;
   /** `replaced`: it was the master until a failover, and has not synchronized since. `rejoined`: it has. */
   readonly past: 'replica' | 'replaced' | 'rejoined';
@@ -98,8 +99,10 @@ export function presumedPosition(server: ServerFacts, group: GroupRecord): Posit
   // It has taken an id that this sentinel has not seen: its master's, or a new one after the end of its backlog.
   if (record?.runId === dataset.runId)
     return server.follows === 'group' && server.link !== 'none' ? progress.latest : record.position;
-  const hasLoaded = server.link === 'none' && !dataset.hasStartedEmpty && dataset.keys.all > 0;
-  if (!hasLoaded || !resemblesGroup(server, group)) return null;
+  const hasLoaded = server.link === 'none' && !dataset.hasStartedEmpty && dataset.keys.total > 0;
+  const isConfigured =
+    server.follows === 'group' && dataset.hasAof && record?.configFile === dataset.configFile;
+  if (!hasLoaded || !(isConfigured || resemblesGroup(server, group))) return null;
   return record?.position ?? (dataset.hasAof ? progress.latest : null);
 }
 
@@ -121,11 +124,11 @@ function doubtAboutOwner(server: ServerFacts, group: GroupRecord): Verdict | nul
   if (follows === 'nobody' || follows === 'foreign' ? isSameProcess : isLinked) return null;
   if (dataset.isLoading) return PENDING;
   // New replicas of a template can attach to a former master, but not to a former replica.
-  if (server.hasOutsiders && !(wasMaster && (isLinked || dataset.keys.all === 0)))
+  if (server.hasOutsiders && !(wasMaster && (isLinked || dataset.keys.total === 0)))
     return foreign('it has replicas or sentinels of its own');
   if (isLinked) return null;
   if (server.link !== 'none') return foreign('it replicates the master of another group');
-  if (dataset.keys.all === 0) return null;
+  if (dataset.keys.total === 0) return null;
   return doubtAboutRestart(server, group, wasMaster);
 }
 
@@ -134,7 +137,7 @@ function doubtAboutRestart(server: ServerFacts, group: GroupRecord, wasMaster: b
   const { dataset, record } = server;
   const unknown: Verdict = {
     kind: 'unknown',
-    reason: `it has ${dataset.keys.all} keys, and nothing shows that they are this group's`,
+    reason: `it has ${dataset.keys.total} keys, and nothing shows that they are this group's`,
   };
   if (record !== null && record.configFile !== dataset.configFile) return unknown;
   if (dataset.ids.length === 1 && !dataset.hasStartedEmpty && resemblesGroup(server, group)) return null;
@@ -142,7 +145,7 @@ function doubtAboutRestart(server: ServerFacts, group: GroupRecord, wasMaster: b
   // Clients write to a former master as soon as it is back.
   if (dataset.hasStartedEmpty && dataset.uptimeMs < OUTSIDERS_MS) return null;
   const isOlderCopy = knownCounts(server, group).some(
-    ({ all }) => dataset.keys.all <= all * (1 + KEY_TOLERANCE) + KEY_TOLERANCE_COUNT,
+    ({ total }) => dataset.keys.total <= total * (1 + KEY_TOLERANCE) + KEY_TOLERANCE_COUNT,
   );
   if (!isOlderCopy && !dataset.isGuarded) return unknown;
   return server.watchedMs < OUTSIDERS_MS ? PENDING : null;
@@ -155,7 +158,7 @@ function judgeData(server: ServerFacts, group: GroupRecord): Verdict {
   const position = presumedPosition(server, group);
   if (position === null) return stale("it has none of the group's history");
   if (latest === null || (link === 'up' && server.isOutdated)) return CURRENT;
-  const [own, known] = [dataset.keys.permanent, latest.keys.permanent];
+  const [own, known] = [dataset.keys.persistent, latest.keys.persistent];
   if (!dataset.isGuarded && !lineage.isContinued(position.id) && own > 2 * known)
     return {
       kind: 'ahead',
@@ -175,15 +178,15 @@ function judgeData(server: ServerFacts, group: GroupRecord): Verdict {
 }
 
 function resemblesGroup(server: ServerFacts, group: GroupRecord): boolean {
-  const { all, permanent } = server.dataset.keys;
+  const { total, persistent } = server.dataset.keys;
   return knownCounts(server, group).some(
     (known) =>
-      all <= known.all * (1 + KEY_TOLERANCE) &&
-      Math.abs(permanent - known.permanent) <= known.permanent * KEY_TOLERANCE,
+      total <= known.total * (1 + KEY_TOLERANCE) &&
+      Math.abs(persistent - known.persistent) <= known.persistent * KEY_TOLERANCE,
   );
 }
 
-function knownCounts({ record }: ServerFacts, { progress }: GroupRecord): KeyCount[] {
+function knownCounts({ record }: ServerFacts, { progress }: GroupRecord): KeyCounts[] {
   return [record, progress.latest].flatMap((each) => each?.keys ?? []);
 }
 

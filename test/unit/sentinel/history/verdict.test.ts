@@ -10,7 +10,7 @@ import {
   type ServerRecord,
 } from '../../../../src/sentinel/history/verdict.js';
 
-const keys = (count: number) => ({ all: count, permanent: count });
+const keys = (count: number) => ({ total: count, persistent: count });
 
 /** The master `b` has continued `a`, and has written 1000 bytes a second for a minute. It has 1000 keys. */
 function group(): GroupRecord {
