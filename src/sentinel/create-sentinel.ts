@@ -52,7 +52,10 @@ export function createSentinel({ server, lines, annotations }: CreateSentinelOpt
   server.commands.register(sentinelCommands(sentinel));
   server.info.add(INFO_ORDER.sentinel, sentinelInfoSection(sentinel));
   server.shutdown.addParticipant({
-    finish: (_options, done) => sentinel.store.whenIdle(() => done(true)),
+    finish: (_options, done) => {
+      sentinel.historyStore.flush();
+      sentinel.store.whenIdle(() => done(true));
+    },
   });
   return sentinel;
 }

@@ -42,6 +42,15 @@ export class HistoryStore {
     this.#timer ??= this.sentinel.platform.timers.after(SAVE_DELAY_MS, () => this.sentinel.store.save());
   }
 
+  /** Saves the latest state before the process ends. */
+  flush(): void {
+    for (const master of this.sentinel.masters.values()) {
+      master.history.signature = '';
+      this.noteChange(master);
+    }
+    if (this.#timer !== null) this.sentinel.store.save();
+  }
+
   /** Takes the lines of the file, after the masters and their replicas have been restored. */
   restore(lines: readonly string[]): void {
     for (const line of lines) {

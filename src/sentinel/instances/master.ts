@@ -197,10 +197,11 @@ export class MonitoredMaster extends ServerInstance {
     if (!replicas.some(({ suspected, address }) => suspected && this.follows(address))) return false;
     const { lineage } = this.history;
     const position = this.dataset === null ? null : lineage.positionOf(this.dataset);
-    const generation = position === null ? 0 : lineage.generationOf(position.id);
+    // An unknown id is that of the successor, which this sentinel has not seen.
+    const generation = position === null ? Infinity : lineage.generationOf(position.id);
     return replicas.every((replica) => {
       const { suspected, dataGeneration, offset } = replica.facts(nowMs, 0);
-      return suspected || (dataGeneration <= Math.max(1, generation) && offset < this.offset);
+      return suspected || (dataGeneration <= generation && offset < this.offset);
     });
   }
 
