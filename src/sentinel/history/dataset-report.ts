@@ -17,6 +17,8 @@ export interface DatasetReport {
   readonly hasAof: boolean;
   /** The process has loaded no key at its start. False if it does not say so. */
   readonly hasStartedEmpty: boolean;
+  /** Nothing was written since its start. False if it does not say so. */
+  readonly isUnchanged: boolean;
   readonly commandCount: number;
   readonly isLoading: boolean;
   /** It runs Vedette with its guards on, so it does not discard the only copy of data by itself. */
@@ -39,6 +41,7 @@ export function parseDatasetReport(fields: ReadonlyMap<string, string>): Dataset
     keys: countKeys(fields),
     hasAof,
     hasStartedEmpty: !hasAof && fields.get('rdb_last_load_keys_loaded') === '0',
+    isUnchanged: fields.get('rdb_changes_since_last_save') === '0' && fields.get('rdb_saves') === '0',
     commandCount: number('total_commands_processed'),
     isLoading: fields.get('loading') === '1',
     isGuarded: fields.get('data_loss_guards') === 'yes',

@@ -17,5 +17,7 @@ export function overrideFor(
 ): string {
   const replace = `To replace its data by the master's, send it REPLICAOF ${master.host} ${master.port}`;
   const forget = `To remove it from the group, send SENTINEL FORGET ${masterName} ${server.host} ${server.port} to each sentinel`;
+  if (kind === 'ahead')
+    return `To make it the master, send SENTINEL FAILOVER ${masterName} ACCEPT-LOSS. ${replace}`;
   return kind === 'foreign' ? forget : replace;
 }

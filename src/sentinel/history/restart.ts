@@ -23,7 +23,7 @@ export interface Restart {
 }
 
 export function isRecent(master: DatasetReport): boolean {
-  return master.uptimeMs < MAX_UPTIME_MS || master.keys.total === 0;
+  return master.uptimeMs < MAX_UPTIME_MS || master.keys.total === 0 || master.isUnchanged;
 }
 
 /** @param server a server of the group, by a report from after the restart */
@@ -37,7 +37,9 @@ export function hasMoreThan(restart: Restart, server: ServerFacts, group: GroupR
   if (hasCopied || (server.link !== 'none' && lineage.positionOf(dataset) === null)) return false;
   const isUpToDate = !lineage.isBefore(position, before);
   if (loaded.keys.total === 0) return dataset.keys.total > 0 && (isUpToDate || before.keys.total > 0);
-  if (restart.position !== null && !loaded.hasAof) return lineage.isBefore(restart.position, position);
+  // A server that was promoted meanwhile has gone on from its position under an id of its own.
+  const reached = lineage.has(dataset.ids[1]) ? { id: position.id, offset: dataset.offset } : position;
+  if (restart.position !== null && !loaded.hasAof) return lineage.isBefore(restart.position, reached);
   if (restart.position === null && restart.isOtherServer) return dataset.keys.total > 0;
   if (!isUpToDate) return false;
   // A snapshot without an id can have any age. After a cold start that holds for the replicas' files too.

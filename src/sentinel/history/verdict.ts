@@ -157,13 +157,14 @@ function judgeData(server: ServerFacts, group: GroupRecord): Verdict {
   const { latest } = progress;
   const position = presumedPosition(server, group);
   if (position === null) return stale("it has none of the group's history");
-  if (latest === null || (link === 'up' && server.isOutdated)) return CURRENT;
+  if (latest === null) return CURRENT;
   const [own, known] = [dataset.keys.persistent, latest.keys.persistent];
   if (!dataset.isGuarded && !lineage.isContinued(position.id) && own > 2 * known)
     return {
       kind: 'ahead',
       reason: `it has ${own} keys of the group, and the restarted master has ${known}`,
     };
+  if (link === 'up' && server.isOutdated) return CURRENT;
   if (record?.past === 'replaced' && position.id !== lineage.latestId)
     return stale('it has not replicated since it was replaced as master');
   const lagMs = progress.lagMs(position);

@@ -33,6 +33,8 @@ const MAX_SILENT_PING_PERIODS = 5;
 const MAX_INFO_AGE_PERIODS = 3;
 /** A master that reports another role counts as down after down-after and this many INFO periods. */
 const WRONG_ROLE_INFO_PERIODS = 2;
+/** A switchover fences the master for less than this. After that its sentinel must have failed. */
+const MAX_FENCE_MS = 8000;
 
 function hasMembers(durable: DurableReport | null): boolean {
   return durable !== null && durable.members > 1;
@@ -364,6 +366,7 @@ export class MonitoredMaster extends ServerInstance {
 
   private wrongRoleDueMs(): number | null {
     if (this.reportedRole === 'master') return null;
+    if (this.followed?.port === 0) return this.reportedRoleSinceMs + MAX_FENCE_MS;
     return this.reportedRoleSinceMs + this.downAfterMs + WRONG_ROLE_INFO_PERIODS * this.periods.infoMs;
   }
 

@@ -180,7 +180,7 @@ export class Replica extends ServerInstance {
     const isAskedAgain =
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isAskedAgain ? null : this.promotionRefused;
-    const { settings, hasLostData, history } = this.master;
+    const { settings } = this.master;
     const isOverridden = acceptsLoss && this.isUnsynchronised && this.durable === null;
     // The members of a durable group know each other's addresses themselves.
     const addressProblem =
@@ -200,10 +200,18 @@ export class Replica extends ServerInstance {
       silentMs: nowMs - this.lastSignMs(awaitsOrder),
       infoAgeMs: this.infoAsOfMs === null || this.isAwaited ? null : nowMs - this.infoAsOfMs,
       masterLinkDownMs: this.masterLinkDownMs,
-      dataGeneration: hasLostData && !history.holders.has(this) ? 0 : this.dataGeneration,
+      dataGeneration: this.lacksKeptData(acceptsLoss) ? 0 : this.dataGeneration,
       promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : addressProblem,
       durable: this.durableData,
     };
+  }
+
+  /** Other servers have what the master has lost, and this one has not. */
+  private lacksKeptData(acceptsLoss: boolean): boolean {
+    const { hasLostData, history, replicas } = this.master;
+    if (hasLostData) return !history.holders.has(this);
+    const isAhead = ({ verdict, suspected }: Replica): boolean => verdict.kind === 'ahead' && !suspected;
+    return acceptsLoss && !isAhead(this) && [...replicas.values()].some(isAhead);
   }
 
   private historyProblem(acceptsLoss: boolean): string | null {

@@ -147,6 +147,22 @@ describe('a master that restarts before its timeout', () => {
     expect(sizesOf(group, ...SERVERS)).toEqual(Array(3).fill(KEYS));
   });
 
+  it('is replaced by the replica that an operator has promoted while no sentinel ran', () => {
+    const group = startGroup(2, SLOW);
+    write(group, 'server-1', 'old');
+    group.advance(2000);
+    for (const name of group.sentinelNames()) group.kill(name);
+    group.send('server-1', ['SHUTDOWN', 'SAVE'], () => undefined);
+    group.advance(2000);
+    group.call('server-2', 'REPLICAOF', 'NO', 'ONE');
+    write(group, 'server-2', 'new', 10);
+    group.restart('server-1');
+    group.advance(120_000);
+    for (let i = 1; i <= 3; i++) group.restart(`sentinel-${i}`);
+    group.advance(20_000);
+    expect(sizesOf(group, 'server-1', 'server-2')).toEqual([KEYS + 10, KEYS + 10]);
+  });
+
   it('stays the master after FLUSHALL', () => {
     const group = startGroup(2, SLOW);
     write(group, 'server-1', 'key');
@@ -242,6 +258,9 @@ describe('a former master', () => {
     expect(group.linesOf('sentinel-1').join('\n')).toContain(
       `REPLICAOF ${group.address('server-2')} ${SERVER_PORT}`,
     );
+    expect(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS')).toMatch(/^OK/);
+    group.advance(15_000);
+    expect(sizesOf(group, 'server-1', 'server-2')).toEqual([KEYS, KEYS]);
   });
 });
 
@@ -424,6 +443,17 @@ describe('SENTINEL FAILOVER', () => {
       expect(group.masterAt('sentinel-1')).not.toBe('server-1');
       expect(group.nowMs - fromMs).toBeLessThan(2500);
     });
+  });
+
+  it('is completed by the others if its sentinel dies while the master is fenced', () => {
+    const group = startWith(DOCUMENTED);
+    write(group, 'server-1', 'key');
+    group.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME], () => undefined);
+    group.until(() => group.service('server-1').replication.role !== null);
+    group.kill('sentinel-1');
+    group.advance(20_000);
+    const master = group.masterAt('sentinel-2');
+    expect([group.role(master), group.call(master, 'DBSIZE')]).toEqual(['master', KEYS]);
   });
 
   it('needs no other sentinel', () => {

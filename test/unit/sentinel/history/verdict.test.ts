@@ -34,6 +34,7 @@ const DATASET: DatasetReport = {
   keys: keys(1000),
   hasAof: false,
   hasStartedEmpty: false,
+  isUnchanged: false,
   commandCount: 10,
   isLoading: false,
   isGuarded: false,
