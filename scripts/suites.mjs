@@ -92,7 +92,7 @@ export const PARTS = {
       'integration',
       'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
       'production-guide sentinel-guide serve-guides service-guide tls-guide upgrade-guide',
-      'guides guards cluster-procedures durability-procedures own-application-guide',
+      'guides guards cluster-procedures durability-procedures own-application-guide data-loss-table',
     ),
   ],
   // The package in Node for Windows.

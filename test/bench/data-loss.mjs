@@ -1,0 +1,140 @@
+/**
+ * Shows what happens to acknowledged writes in the situations in which Redis loses data. Each one runs with real processes
+ * and the same configuration files for Redis 8.8, for Vedette's sentinels with Redis's servers, and for Vedette alone.
+ *
+ *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--write]
+ *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,mixed,vedette
+ *
+ * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
+ * `time` measures the failover after a kill, with and without `data-loss-guards`.
+ * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { oracleProgramPath } from '../../scripts/oracles.mjs';
+import { takeCensus } from './data-loss/census.mjs';
+import { Deployment } from './data-loss/deployment.mjs';
+import { restartMaster, SITUATIONS } from './data-loss/situations.mjs';
+import { inflict } from './support/failover-trials.mjs';
+import { median, readOptions, using } from './support/harness.mjs';
+import { firstWrite } from './support/write-probe.mjs';
+
+const PAGE = new URL('../../docs/reference/data-loss.md', import.meta.url);
+const DOWN_AFTER_MS = 1000;
+const REDIS = {
+  server: oracleProgramPath('redis8', 'server'),
+  sentinel: oracleProgramPath('redis8', 'sentinel'),
+};
+const COLUMNS = {
+  redis: { title: 'Redis 8.8', servers: REDIS, sentinels: REDIS },
+  mixed: { title: "Vedette's sentinels, Redis's servers", servers: REDIS, sentinels: 'vedette' },
+  vedette: { title: 'Vedette', servers: 'vedette', sentinels: 'vedette' },
+};
+const PARTS = { situations: situationsTable, race: raceTable, time: timeTable };
+
+const choices = { parts: PARTS, situations: SITUATIONS, columns: COLUMNS };
+const all = Object.fromEntries(Object.entries(choices).map(([option, each]) => [option, Object.keys(each)]));
+const options = readOptions({ ...all, trials: 20, concurrency: 6, write: false });
+for (const [option, names] of Object.entries(all))
+  if (!options[option].every((name) => names.includes(name))) throw new Error(`--${option} takes ${names}`);
+if (options.write && ['situations', 'columns'].some((option) => options[option].length < all[option].length))
+  throw new Error('--write needs all situations and columns');
+
+/** Runs trials side by side, because they mostly wait. */
+async function mapConcurrently(items, concurrency, trial) {
+  const results = [];
+  const pending = items.entries();
+  const work = async () => {
+    for (const [index, item] of pending) results[index] = await trial(item);
+  };
+  await Promise.all(Array.from({ length: concurrency }, work));
+  return results;
+}
+
+function censusAfter(column, play) {
+  return using(new Deployment(column), async (deployment) => takeCensus(deployment, await play(deployment)));
+}
+
+function markdown(headings, rows) {
+  const line = (cells) => `| ${cells.join(' | ')} |`;
+  return [line(headings), `|${'---|'.repeat(headings.length)}`, ...rows.map(line)].join('\n');
+}
+
+function describe({ inGroup, onReplica, inFile, destroyed, isWritable }) {
+  return [
+    inGroup > 0 && `${inGroup} in the group`,
+    onReplica > 0 && `${onReplica} only on another server`,
+    inFile > 0 && `${inFile} in a file`,
+    destroyed > 0 && `**${destroyed} destroyed**`,
+    !isWritable && 'no writable master',
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+async function situationsTable() {
+  const { situations, columns, concurrency } = options;
+  const cells = situations.flatMap((situation) => columns.map((column) => ({ situation, column })));
+  const texts = await mapConcurrently(cells, concurrency, async ({ situation, column }) => {
+    const { play, hasSentinels = true } = SITUATIONS[situation];
+    if (column === 'mixed' && !hasSentinels) return 'not applicable';
+    const text = describe(await censusAfter(COLUMNS[column], play));
+    console.error(`${situation}, ${column}: ${text}`);
+    return text;
+  });
+  return markdown(
+    ['situation', ...columns.map((column) => COLUMNS[column].title)],
+    situations.map((situation) => [SITUATIONS[situation].title, ...texts.splice(0, columns.length)]),
+  );
+}
+
+async function raceTable() {
+  const rows = [];
+  for (const delay of [5, 0]) {
+    const play = (deployment) => restartMaster(deployment, { lines: [`repl-diskless-sync-delay ${delay}`] });
+    // The load of many trials would decide the race.
+    const concurrency = Math.ceil(options.concurrency / 2);
+    const results = await mapConcurrently(Array.from({ length: options.trials }), concurrency, () =>
+      censusAfter(COLUMNS.mixed, play),
+    );
+    const wins = results.filter(({ onReplica, inFile, destroyed }) => onReplica + inFile + destroyed === 0);
+    rows.push([delay === 5 ? '5, the default' : delay, `${wins.length} of ${options.trials}`]);
+  }
+  return markdown(['`repl-diskless-sync-delay`', 'restarts after which the group has every write'], rows);
+}
+
+function failoverMs(guards) {
+  const column = { ...COLUMNS.vedette, lines: [`data-loss-guards ${guards}`] };
+  return using(new Deployment(column), async (deployment) => {
+    const settings = { 'down-after-milliseconds': DOWN_AFTER_MS };
+    const [master, ...replicas] = await deployment.startGroup({ settings });
+    await deployment.write(master, 1000, replicas.length);
+    const faultAtMs = await inflict('kill', master);
+    const { atMs } = await firstWrite(replicas.map(({ address }) => address.port));
+    return Math.round(atMs - faultAtMs);
+  });
+}
+
+async function timeTable() {
+  const times = { yes: [], no: [] };
+  // The settings take turns, so that a change of the machine's load meets both.
+  for (let trial = 0; trial < options.trials; trial++)
+    for (const [guards, own] of Object.entries(times)) own.push(await failoverMs(guards));
+  return markdown(
+    ['`data-loss-guards`', 'kills', '`down-after-milliseconds`', 'time without writes, median', 'range'],
+    Object.entries(times).map(([guards, own]) => [
+      `\`${guards}\``,
+      own.length,
+      DOWN_AFTER_MS,
+      `${Math.round(median(own))} ms`,
+      `${Math.min(...own)} to ${Math.max(...own)} ms`,
+    ]),
+  );
+}
+
+for (const part of options.parts) {
+  const table = await PARTS[part]();
+  console.log(`${table}\n`);
+  if (!options.write) continue;
+  const section = new RegExp(`(?<=<!-- ${part} -->\\n)[^]*(?=<!-- /${part} -->)`);
+  writeFileSync(PAGE, readFileSync(PAGE, 'utf8').replace(section, `\n${table}\n\n`));
+}

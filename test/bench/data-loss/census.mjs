@@ -1,0 +1,40 @@
+/** Finds out where the acknowledged writes of a deployment are. It loads each file into a server, as an operator would. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { executablePath } from '../../../dist/apps/topologies/programs.js';
+import { KEY_PREFIX, unlessRefused } from './deployment.mjs';
+
+const keysOf = (server) => server.call('KEYS', `${KEY_PREFIX}*`);
+
+async function keysInFile(pool, directory, name) {
+  const isSnapshot = name.endsWith('.rdb');
+  const reader = await pool.start('vedette', isSnapshot ? [`dir "${directory}"`, `dbfilename ${name}`] : []);
+  if (!isSnapshot) {
+    const args = ['-p', `${reader.address.port}`, '--pipe'];
+    const input = readFileSync(join(directory, name));
+    const { status, stdout, stderr } = spawnSync(executablePath('vedette-cli'), args, { input });
+    if (status !== 0) throw new Error(`${name} cannot be replayed: ${stdout}${stderr}`);
+  }
+  const keys = await keysOf(reader);
+  await reader.kill();
+  return keys;
+}
+
+/** Counts each write once, at the first place that has it. `master` is the server that clients are sent to. */
+export async function takeCensus({ acknowledged, servers, pool }, master) {
+  const missing = new Set(acknowledged);
+  const countFound = (keys) => keys.filter((key) => missing.delete(key)).length;
+  const isUp = master.state === 'running';
+  const inGroup = isUp ? countFound(await keysOf(master)) : 0;
+  const isWritable = isUp && (await unlessRefused(master.call('SET', '{b}probe', '1'), null)) === 'OK';
+  let onReplica = 0;
+  for (const server of servers) if (server.state === 'running') onReplica += countFound(await keysOf(server));
+  await Promise.all(servers.map((server) => server.kill()));
+  let inFile = 0;
+  for (const { directory } of servers) {
+    for (const name of readdirSync(directory).filter((each) => /^(?!temp).*\.(rdb|aof)$/.test(each)))
+      if (missing.size > 0) inFile += countFound(await keysInFile(pool, directory, name));
+  }
+  return { inGroup, onReplica, inFile, destroyed: missing.size, isWritable };
+}
