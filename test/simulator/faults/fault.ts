@@ -119,6 +119,11 @@ export type FaultDetail =
     }
   /** Two machines lose power. The target restarts at once, at the address of the other one, which returns at a new address. */
   | { readonly kind: 'address-reuse'; readonly target: string; readonly former: string }
+  /**
+   * The machine loses power, and the master of an unrelated group gets its address. At the end the target gets it back, or returns
+   * at a new address if that group `stays`.
+   */
+  | { readonly kind: 'unrelated-group'; readonly target: string; readonly stays: boolean }
   /** A cluster node loses its disk, and is back at its address after `returnMs`, with a new id. */
   | { readonly kind: 'new-identity'; readonly target: string; readonly returnMs: number }
   /** The data servers see each other at one address. Their connections break at the begin and at the end. */
@@ -222,6 +227,7 @@ export function losersOf(fault: FaultDetail): readonly string[] {
     case 'power-loss':
     case 'replacement':
     case 'relocation':
+    case 'unrelated-group':
     case 'new-identity':
     case 'failed-load':
     // Empty servers that only know each other would begin a group of their own.

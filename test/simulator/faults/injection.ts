@@ -26,6 +26,7 @@ import { shareAddress } from './shared-address.js';
 import { Shutdowns } from './shutdowns.js';
 import { redirectStrayReplicas, releaseFormerMembers } from './stray-replicas.js';
 import { TargetNames } from './target-names.js';
+import { UnrelatedGroups } from './unrelated-groups.js';
 import { Outages } from './outages.js';
 
 /** Operator actions, which depend on the kind of topology. */
@@ -61,6 +62,7 @@ export class Injection {
   private readonly newIdentities: NewIdentities;
   private readonly settings: Settings;
   private readonly outages: Outages;
+  private readonly unrelatedGroups: UnrelatedGroups;
 
   constructor(
     protected readonly scene: Scene,
@@ -73,6 +75,7 @@ export class Injection {
     this.relocations = new Relocations(scene, master, start);
     this.renumbering = new Renumbering(scene, start);
     this.newIdentities = new NewIdentities(scene, start);
+    this.unrelatedGroups = new UnrelatedGroups(scene, start);
     this.settings = new Settings(scene);
     this.outages = new Outages(scene, (member, how) => this.stop(member, how));
   }
@@ -221,6 +224,14 @@ export class Injection {
         return this.renumbering.begin(fault);
       case 'address-reuse':
         return this.renumbering.reuse(world.member(fault.target), world.member(fault.former));
+      case 'unrelated-group':
+        return this.onMember(fault.target, (member) => {
+          if (!fault.stays) return this.unrelatedGroups.borrowAddress(member);
+          const { address } = member;
+          const undo = this.relocations.begin(member, true);
+          if (undo !== null) this.unrelatedGroups.startAt(address);
+          return undo;
+        });
       case 'new-identity':
         return this.onMember(fault.target, (member) => this.newIdentities.begin(member, fault.returnMs));
       case 'shared-address':

@@ -19,7 +19,7 @@ export class Renumbering {
     const { scene, random } = this;
     const { virtualWorld, members } = scene.world;
     scene.losses?.noteOutage(members);
-    for (const member of members) this.switchOff(member);
+    for (const member of members) switchOff(scene, member);
     const former = members.map(({ address }) => address);
     const shift = 1 + random.integer(members.length - 1);
     const steps = members.flatMap((member, index) => {
@@ -47,17 +47,18 @@ export class Renumbering {
   reuse(member: SimulatedMember, former: SimulatedMember): Undo {
     const { virtualWorld } = this.scene.world;
     const { address } = former;
-    for (const each of [member, former]) this.switchOff(each);
+    for (const each of [member, former]) switchOff(this.scene, each);
     virtualWorld.changeAddress(former.name);
     virtualWorld.changeAddress(member.name, address);
     this.start(member);
     return () => this.start(former);
   }
+}
 
-  private switchOff(member: SimulatedMember): void {
-    // The checkers have settled what its disk must keep when the process ended.
-    if (!member.isRunning) return this.scene.world.virtualWorld.host(member.name).switchOff();
-    this.scene.emit('ending', member, 'power-loss');
-    member.losePower(false);
-  }
+/** A machine changes its address only without power. */
+export function switchOff(scene: Scene, member: SimulatedMember): void {
+  // The checkers have settled what its disk must keep when the process ended.
+  if (!member.isRunning) return scene.world.virtualWorld.host(member.name).switchOff();
+  scene.emit('ending', member, 'power-loss');
+  member.losePower(false);
 }

@@ -32,8 +32,10 @@ const WHOLE_SLOTS_SHARE = 0.3;
 const MAX_WHOLE_MOVES = 4;
 /** Share of the topologies with votes in which the files with votes are mount points. */
 const MOUNT_SHARE = 0.25;
-/** Share of the topologies whose members guard against failovers that go wrong. */
+/** Share of the topologies with the guards that are off by default. */
 const GUARDED_SHARE = 0.5;
+/** Share of the topologies whose servers have `data-loss-guards no`. In half of these the sentinels have it too. */
+const UNGUARDED_SHARE = 0.25;
 
 /** The plan that belongs to a seed. */
 export function drawPlan(kind: RunKind, seed: string): Plan {
@@ -50,10 +52,10 @@ export function drawPlan(kind: RunKind, seed: string): Plan {
           withElectionDelay(withReplicaMoves(random.chance(CROWDED_SHARE) ? crowded(plan) : plan)),
         )
       : plan;
-  // Without sentinels and a cluster a master that its replicas refuse is never replaced.
+  // These guards concern automatic failovers.
   const hasGuards =
     kind !== 'replication' && new SeededRandom(`${kind}/${seed}/guards`).chance(GUARDED_SHARE);
-  const guarded = hasGuards ? { ...whole, hasGuards } : whole;
+  const guarded = withUnguardedMembers(hasGuards ? { ...whole, hasGuards } : whole);
   return new SeededRandom(`${kind}/${seed}/mounts`).chance(MOUNT_SHARE) ? onMounts(guarded) : guarded;
 }
 
@@ -63,6 +65,12 @@ export function drawFastMovesPlan(kind: RunKind, seed: string): Plan {
   if (plan.kind !== 'cluster') return plan;
   const fast: ClusterPlan = { ...plan, topology: { ...plan.topology, electionDelay: 'fast' } };
   return plan.faults.some((fault) => fault.kind === 'whole-slot-move') ? fast : withWholeSlotMoves(fast, 1);
+}
+
+function withUnguardedMembers(plan: Plan): Plan {
+  const random = new SeededRandom(`${plan.kind}/${plan.seed}/unguarded`);
+  if (!random.chance(UNGUARDED_SHARE)) return plan;
+  return { ...plan, unguarded: plan.kind === 'sentinel' && random.chance(0.5) ? 'servers' : 'all' };
 }
 
 /** The files of all voters are mount points. */

@@ -136,7 +136,9 @@ interface Conditions {
   readonly knobs?: Readonly<PlannedKnobs>;
   /** Absent in plans of plain Redis. */
   readonly durability?: Durability;
-  /** Whether the members guard against failovers that go wrong; absent: as in Redis. */
+  /** The members with `data-loss-guards no`. Unguarded servers under guarded sentinels stand for Redis's. */
+  readonly unguarded?: 'all' | 'servers';
+  /** Whether the members have the guards that are off by default, such as a preferred zone. */
   readonly hasGuards?: true;
   /** Whether sentinels and cluster nodes have `down-when-refused`. */
   readonly isDownWhenRefused?: true;
@@ -233,11 +235,14 @@ export function persistenceLines({ topology, keySaveDelayMicroseconds }: Plan): 
 
 export const PREFERRED_ZONE = 'odd';
 
-/** The configuration lines of a data server with guards. Servers with odd numbers are in the preferred zone. */
-export function guardLines({ hasGuards }: Plan, name: string): string[] {
-  if (hasGuards !== true) return [];
+export const NO_GUARDS = 'data-loss-guards no';
+
+/** The configuration lines for the guards of a data server. Servers with odd numbers are in the preferred zone. */
+export function guardLines({ hasGuards, unguarded }: Plan, name: string): string[] {
+  const lines = unguarded === undefined ? [] : [NO_GUARDS];
+  if (hasGuards !== true) return lines;
   return [
-    'replica-refuse-empty-master yes',
+    ...lines,
     `availability-zone ${/[13579]$/.test(name) ? PREFERRED_ZONE : 'even'}`,
     `cluster-preferred-zone ${PREFERRED_ZONE}`,
     'cluster-replace-unwritable-master yes',

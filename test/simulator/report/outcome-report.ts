@@ -36,7 +36,7 @@ function kindOf(plan: AnyPlan): string {
 function describePlan(plan: AnyPlan): string {
   const { topology, workload, latency, syncLatency, keySaveDelayMicroseconds, splitsChunks, chaosMs } = plan;
   return [
-    JSON.stringify({ ...topology, ...plan.durability }),
+    JSON.stringify({ ...topology, ...plan.durability, unguarded: plan.unguarded }),
     JSON.stringify(workload),
     `knobs ${JSON.stringify(plan.knobs ?? {})}`,
     `latency ${JSON.stringify(latency)}, fsync ${JSON.stringify(syncLatency)}, ${keySaveDelayMicroseconds} us a key saved, chunks ${splitsChunks ? 'split' : 'whole'}, ${chaosMs} ms`,

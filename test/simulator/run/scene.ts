@@ -13,6 +13,7 @@ import { BeforeRepliesRank } from '../../../src/engine/server/before-replies.js'
 import type { Command } from '../commands/command-line.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';
+import type { UnrelatedGroup } from '../faults/unrelated-groups.js';
 import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
 import { OperatedGroup } from '../serve/operator/operated-group.js';
 import { ServedGroup } from '../serve/served-group.js';
@@ -99,6 +100,8 @@ export interface SceneEvents {
   'slots-leaving': (source: string, target: string, slots: SlotSet) => void;
   /** A node has taken whole slots from another one. */
   'slots-taken': (member: SimulatedMember, slots: SlotSet) => void;
+  /** Members can now reach an unrelated group at the former address of a server. */
+  'unrelated-group': (group: UnrelatedGroup) => void;
   /** All sentinels have been replaced, so their epochs begin at 0. */
   'epochs-restarted': () => void;
   /** A fault is about to begin, if it is possible now. */

@@ -2,7 +2,7 @@
 import type { Epoch } from '../../../src/failover/epoch.js';
 import type { LogLevel } from '../../../src/base/log/logger.js';
 import { worldOptionsOf } from '../plan/knobs.js';
-import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
+import { NO_GUARDS, PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
@@ -52,6 +52,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       `sentinel parallel-syncs ${MASTER_NAME} ${parallelSyncs}`,
       ...this.knownReplicas(),
       ...this.guards(),
+      ...(this.plan.unguarded === 'all' ? [NO_GUARDS] : []),
       ...(this.plan.isDownWhenRefused === true ? [`sentinel down-when-refused ${MASTER_NAME} yes`] : []),
       ...this.otherMasters.sentinelLines(topology),
     ];

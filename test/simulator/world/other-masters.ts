@@ -3,21 +3,13 @@
  * the checkers of data leave them alone.
  */
 import type { LogLevel } from '../../../src/base/log/logger.js';
-import { SimulatedMember, type StartObserver } from './simulated-member.js';
+import { SimulatedMember, UNOBSERVED } from './simulated-member.js';
 import {
   SERVER_PORT,
   basicServerLines,
   type SentinelSettings,
   type SimulatedSentinels,
 } from './simulated-sentinels.js';
-
-const UNOBSERVED: StartObserver = {
-  composed: () => undefined,
-  started: () => undefined,
-  failed: (member, problem) => {
-    throw new Error(`${member.name}: ${problem}`);
-  },
-};
 
 export function otherMasterNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `other-${index + 1}`);

@@ -42,6 +42,15 @@ export interface StartObserver {
   failed(member: SimulatedMember, problem: string): void;
 }
 
+/** For servers that are no members of a world. */
+export const UNOBSERVED: StartObserver = {
+  composed: () => undefined,
+  started: () => undefined,
+  failed: (member, problem) => {
+    throw new Error(`${member.name}: ${problem}`);
+  },
+};
+
 export class SimulatedMember {
   /** Whether the latest process has completed an orderly shutdown. */
   hasShutDown = false;

@@ -1,13 +1,13 @@
-/** A guarded master loses its disk, and restarts several times before it can be replaced. */
+/** A plain master loses its disk, and restarts several times before it can be replaced. */
 import { DECIDERS, type Fault } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 export const emptyStarts: Family = {
   name: 'empty-starts',
-  share: 0.2,
+  share: 0.1,
   add(plan, random) {
-    if (plan.hasGuards !== true) return plan;
+    if (plan.kind === 'replication' || plan.durability !== undefined) return plan;
     const [master, ...others] = serversOf(plan);
     const { atMs: lostMs } = drawTimes(random, plan);
     const faults: Fault[] = [

@@ -12,6 +12,7 @@ import type { Family } from './family.js';
 import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
 import { layoutChanges } from './layout-changes.js';
+import { longAbsences, quickRestarts, reusedAddresses } from './lost-history.js';
 import { lostReplies } from './lost-replies.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
@@ -52,6 +53,9 @@ export const FAMILIES: readonly Family[] = [
   hangingDisks,
   absences,
   rewinds,
+  quickRestarts,
+  longAbsences,
+  reusedAddresses,
   integrityChecks,
   knobs,
   oldAge,

@@ -86,8 +86,8 @@ function drawCause(random: SeededRandom, plan: Plan): FaultDetail {
 
 function drawInterruption(random: SeededRandom, plan: Plan, target: string): FaultDetail {
   if (random.chance(0.6)) return { kind: 'shutdown', target, how: oneOf(random, ORDERS) };
-  // The rules of durable groups, of moved keys and of the guards take an emptied dataset for a loss.
-  const mayFlush = plan.durability === undefined && plan.kind !== 'cluster' && plan.hasGuards !== true;
+  // The rules of durable groups and of moved keys take an emptied dataset for a loss.
+  const mayFlush = plan.durability === undefined && plan.kind !== 'cluster';
   const args = mayFlush && random.chance(0.5) ? ['FLUSHALL'] : ['DEBUG', 'RELOAD'];
   return { kind: 'command', target, args };
 }

@@ -1,0 +1,199 @@
+/**
+ * With `data-loss-guards`, an acknowledged write of a plain group is in the end on a master or in a saved file. Otherwise the event
+ * that removed its last copy must be one of these:
+ *
+ * - A fault or an operator ended the process that had it, or destroyed the disk with its saved file.
+ * - A fault interrupted the load of a snapshot, for which the replica had already dropped its dataset.
+ * - An operator's command, such as FLUSHALL, dropped the dataset.
+ * - A node deleted the keys of a slot that an operator has moved. migrated-keys.ts and whole-slots.ts judge that.
+ * - A server that keeps nothing on disk resynchronized, and its master has not lost the write in a restart, so the write was
+ *   the unreplicated tail of a failover. Without sentinels and cluster it may follow a restarted master too, because nothing can fail over.
+ * - The server had saved the write, and has deleted that file for a newer one of the same kind.
+ */
+import { keySlot } from '../../../src/base/resp/key-slot.js';
+import type { DataService } from '../../../src/instance/launch/data-server.js';
+import { finalMasters } from '../run/final-masters.js';
+import type { Scene } from '../run/scene.js';
+import { KEY_PREFIX, type Write } from '../workload/write-ledger.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
+
+const SAVED_FILE = /^(lost-writes|lost-data|replaced-data)-.*\.(aof|rdb)$/;
+/** The names of the keys are too short to be compressed. */
+const KEYS = new RegExp(`${KEY_PREFIX}\\d+`, 'g');
+
+/** An event that has removed copies of writes. */
+interface Removal {
+  readonly text: string;
+  /** Null: the rule has no exception for it. */
+  excuse: string | null;
+  readonly savedIn?: SavedFile;
+}
+
+interface SavedFile {
+  readonly server: SimulatedMember;
+  readonly name: string;
+  /** The saved files that the server had at that time. */
+  readonly beside: readonly string[];
+}
+
+export function checkKeptWrites(scene: Scene): void {
+  const { plan } = scene;
+  // durable-writes.ts is stricter.
+  if (plan.kind === 'serve' || plan.durability !== undefined || plan.unguarded !== undefined) return;
+  const removals = new Removals(scene);
+  scene.on('settled', () => {
+    const masters = finalMasters(scene).map(({ service }) => service.server.keyspace.databases[0]);
+    const saved = new Set(scene.world.members.flatMap((server) => [...savedWrites(scene, server).keys()]));
+    const unexcused = new Map<string, Write[]>();
+    for (const write of scene.writes.acknowledged) {
+      if (masters.some((database) => database.exists(write.key))) continue;
+      const removal = removals.latest.get(write);
+      const outcome = saved.has(write) ? 'saved in a file' : excuseOf(removal);
+      const text = removal?.text ?? 'no known event removed them';
+      if (outcome === null) unexcused.set(text, [...(unexcused.get(text) ?? []), write]);
+      else scene.emit('counted', `writes not in the group: ${outcome}`);
+    }
+    for (const [text, writes] of unexcused)
+      scene.violate(
+        'kept-writes',
+        `${writes.length} acknowledged writes are gone, first ${writes[0].key}: ${text}`,
+      );
+  });
+}
+
+function excuseOf(removal: Removal | undefined): string | null {
+  if (removal?.savedIn === undefined) return removal?.excuse ?? null;
+  const { server, name, beside } = removal.savedIn;
+  const isSuccessor = (other: string): boolean => !beside.includes(other) && kindOf(other) === kindOf(name);
+  return savedFilesOf(server).some(isSuccessor) ? 'retention limit' : null;
+}
+
+/** Records the latest event that has removed a copy of each write. */
+class Removals {
+  readonly latest = new Map<Write, Removal>();
+  /** By server: the writes that it had in memory when a process ended. */
+  private readonly heldAtEnd = new Map<string, Set<Write>>();
+  /** By server: the removal of its dataset for a snapshot that it has not loaded yet. */
+  private readonly loads = new Map<string, Removal>();
+
+  constructor(private readonly scene: Scene) {
+    scene.on('composed', (member) => {
+      if (member.dataService !== null) this.watch(member, member.dataService);
+    });
+    scene.on('ending', (member) => this.noteEnd(member));
+    scene.on('files-lost', (name, which) => {
+      if (which === 'all') this.noteLostDisk(scene.world.member(name));
+    });
+    scene.on('turn', ({ name }, { server: { persistenceStatus } }) => {
+      if (persistenceStatus.loading !== null) return;
+      if (persistenceStatus.isDatasetLost) this.noteInterruptedLoad(name);
+      this.loads.delete(name);
+    });
+  }
+
+  /** The keyspace has no events for removals, so its hooks are wrapped. */
+  private watch(member: SimulatedMember, service: DataService): void {
+    const { hooks } = service.server.keyspace;
+    const { beforeRemoval } = hooks;
+    const tableReplaced = hooks.tableReplaced.bind(hooks);
+    hooks.tableReplaced = (database, before) => {
+      const wasThere = ({ key }: Write): boolean => database.named(key, before).exists;
+      if (database.index === 0 && before.size > 0)
+        this.noteDropped(member, service, this.scene.writes.all.filter(wasThere));
+      tableReplaced(database, before);
+    };
+    hooks.beforeRemoval = (entry) => {
+      const write = this.scene.writes.of(entry.key);
+      if (write !== null) this.noteDeleted(member, write);
+      beforeRemoval?.(entry);
+    };
+  }
+
+  private noteDropped(member: SimulatedMember, { server, replication }: DataService, writes: Write[]): void {
+    const { scene } = this;
+    const masterName = scene.world.nameOf(replication.role?.link.host ?? '');
+    const text = `${member.name} dropped them for the data of ${masterName} ${this.now}`;
+    const { appendonly, save } = server.config.values;
+    const isDiskless = !appendonly && save.length === 0;
+    const lostByMaster = scene.plan.kind === 'replication' ? undefined : this.heldAtEnd.get(masterName);
+    const unsaved: Removal = { text, excuse: server.dispatcher.isExecuting ? "an operator's command" : null };
+    const tail: Removal = { text, excuse: 'tail of a server without files' };
+    const saved = savedWrites(scene, member);
+    const beside = savedFilesOf(member);
+    for (const write of writes) {
+      const name = saved.get(write);
+      if (name !== undefined) {
+        const savedIn = { server: member, name, beside };
+        this.latest.set(write, { text: `${text}, and ${name} has vanished`, excuse: null, savedIn });
+      } else this.latest.set(write, isDiskless && lostByMaster?.has(write) !== true ? tail : unsaved);
+    }
+    this.loads.set(member.name, unsaved);
+  }
+
+  private noteDeleted({ name }: SimulatedMember, write: Write): void {
+    const slot = keySlot(write.key);
+    const isMoved = this.scene.plan.faults.some((fault) =>
+      fault.kind === 'whole-slot-move'
+        ? slot >= fault.slot && slot < fault.slot + fault.count
+        : fault.kind === 'slot-move' && fault.slot === slot,
+    );
+    this.latest.set(write, {
+      text: `${name} deleted them ${this.now}`,
+      excuse: isMoved ? 'slot move' : null,
+    });
+  }
+
+  private noteEnd({ name, dataService }: SimulatedMember): void {
+    if (dataService === null) return;
+    this.noteInterruptedLoad(name);
+    const [database] = dataService.server.keyspace.databases;
+    const held = this.heldAtEnd.get(name) ?? new Set<Write>();
+    this.heldAtEnd.set(name, held);
+    const removal = { text: `${name} ended ${this.now}`, excuse: 'last copy ended with its process' };
+    for (const write of this.scene.writes.all) {
+      if (!database.exists(write.key)) continue;
+      held.add(write);
+      this.latest.set(write, removal);
+    }
+  }
+
+  private noteLostDisk(member: SimulatedMember): void {
+    const removal = { text: `${member.name} lost its disk ${this.now}`, excuse: 'saved on a lost disk' };
+    for (const write of savedWrites(this.scene, member).keys()) this.latest.set(write, removal);
+    // The newer files that explain a deleted one go with the disk.
+    for (const [write, earlier] of this.latest)
+      if (earlier.savedIn?.server === member && excuseOf(earlier) !== null) this.latest.set(write, removal);
+  }
+
+  private noteInterruptedLoad(name: string): void {
+    const removal = this.loads.get(name);
+    if (removal !== undefined) removal.excuse ??= 'interrupted load';
+    this.loads.delete(name);
+  }
+
+  private get now(): string {
+    return `at ${(this.scene.nowMs / 1000).toFixed(3)} s`;
+  }
+}
+
+function kindOf(fileName: string): string | undefined {
+  return SAVED_FILE.exec(fileName)?.[1];
+}
+
+function savedFilesOf({ name, host: { disk } }: SimulatedMember): string[] {
+  return disk.status(`/${name}`) === null
+    ? []
+    : disk.list(`/${name}`).filter((file) => SAVED_FILE.test(file));
+}
+
+/** The writes in a server's saved files, each with the name of a file. */
+function savedWrites(scene: Scene, server: SimulatedMember): Map<Write, string> {
+  const files = new Map<Write, string>();
+  for (const name of savedFilesOf(server)) {
+    for (const key of server.fileText(`/${server.name}/${name}`)?.match(KEYS) ?? []) {
+      const write = scene.writes.of(key);
+      if (write !== null) files.set(write, name);
+    }
+  }
+  return files;
+}
