@@ -53,7 +53,28 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
   },
+  'a master restarts from an old snapshot': (coverage) => {
+    expect(coverage.get('starts from a snapshot with keys')).toBe(1);
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
+  },
+  'a master of a cluster restarts empty before it is suspected': (coverage) => {
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
+  },
+  'a stale former master is the only candidate': (coverage) => {
+    expect(coverage.get('kills')).toBe(2);
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
+  },
+  "an unrelated master gets a replica's address": (coverage) =>
+    expect(coverage.get('unrelated groups at reused addresses')).toBe(1),
+  'an operator orders a failover in a healthy group': (coverage) => {
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeUndefined();
+  },
   'a former master returns with a higher offset': (coverage) => {
+    expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('full resyncs')).toBeGreaterThan(0);
   },

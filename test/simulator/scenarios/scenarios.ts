@@ -207,6 +207,47 @@ export const OUTBID_MOVE: readonly Fault[] = [
 export const EMPTY_MASTER: readonly Fault[] = [at(3000, 200, { kind: 'kill', target: 'server-1' })];
 export const WITHOUT_PERSISTENCE = { downAfterMs: 3000, persistence: 'none' } as const;
 
+/** The master saves a snapshot, takes further writes, and restarts before it is suspected. */
+export function oldSnapshotScenario(seed: string): SentinelPlan {
+  const faults = [
+    at(0, 0, { kind: 'setting', name: 'save', value: '3600 1', targets: ALL_SERVERS, gapMs: 0 }),
+    at(1000, 0, { kind: 'command', target: 'server-1', args: ['SAVE'] }),
+    at(4000, 20, { kind: 'kill', target: 'server-1' }),
+  ];
+  return sentinelScenario(seed, faults, { downAfterMs: 10_000, persistence: 'rdb' });
+}
+
+/** The former master returns while its successor, which has served for long, is down. */
+export function staleMasterScenario(seed: string): SentinelPlan {
+  const faults = [
+    at(1000, 20_000, { kind: 'kill', target: 'server-1' }),
+    at(19_000, 25_000, { kind: 'kill', target: 'server-2' }),
+  ];
+  return sentinelScenario(seed, faults, { replicas: 1, upstreams: ['server-1'] });
+}
+
+export function reusedAddressScenario(seed: string): SentinelPlan {
+  return sentinelScenario(seed, [
+    at(1000, 25_000, { kind: 'unrelated-group', target: 'server-3', stays: false }),
+  ]);
+}
+
+export function plannedFailoverScenario(seed: string): SentinelPlan {
+  const faults = [at(2000, 0, { kind: 'manual-failover', target: 'sentinel-1', how: '' })];
+  return sentinelScenario(seed, faults);
+}
+
+/** The master is cut off together with a client that continues to write to it. */
+export function isolatedMasterScenario(seed: string): SentinelPlan {
+  const faults = [at(2000, 12_000, { kind: 'partition', left: ['server-1', 'client-1'], right: null })];
+  return sentinelScenario(seed, faults);
+}
+
+export function emptyShardMasterScenario(seed: string): ClusterPlan {
+  const faults = [at(3000, 200, { kind: 'kill', target: 'm1' })];
+  return clusterScenario(seed, faults, { persistence: 'none', nodeTimeoutMs: 3000 });
+}
+
 /** The time until all faults have ended, and two seconds more. */
 function chaosMs(faults: readonly Fault[]): number {
   return (
@@ -248,22 +289,45 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'a master without persistence restarts before it is suspected',
     story:
-      'The master comes back empty, and its replicas copy the empty dataset. On the wire this looks like a FLUSHALL, so no sentinel can prevent it. All members must agree and continue.',
-    plan: sentinelScenario('reborn-empty', EMPTY_MASTER, WITHOUT_PERSISTENCE),
+      'The master comes back empty, and without the guards its replicas copy the empty dataset, as in Redis. All members must agree and continue.',
+    plan: { ...sentinelScenario('reborn-empty', EMPTY_MASTER, WITHOUT_PERSISTENCE), unguarded: 'all' },
   },
   {
     name: 'a master without persistence restarts, and its replicas refuse it',
     story:
-      'The master comes back empty before it is suspected. With replica-refuse-empty-master the replicas keep the data, and one of them replaces the master.',
-    plan: { ...sentinelScenario('refused-empty', EMPTY_MASTER, WITHOUT_PERSISTENCE), hasGuards: true },
+      'The master comes back empty before it is suspected. The replicas keep the data, and one of them replaces the master.',
+    plan: sentinelScenario('refused-empty', EMPTY_MASTER, WITHOUT_PERSISTENCE),
+  },
+  {
+    name: 'a master restarts from an old snapshot',
+    story: 'The replicas have more than the snapshot. They keep it, and one of them replaces the master.',
+    plan: oldSnapshotScenario('old-snapshot'),
+  },
+  {
+    name: 'a master of a cluster restarts empty before it is suspected',
+    story: 'Its replica keeps the data, and takes over.',
+    plan: emptyShardMasterScenario('empty-shard-master'),
+  },
+  {
+    name: 'a stale former master is the only candidate',
+    story: 'The sentinels do not promote it. They wait for its successor, which has all writes.',
+    plan: staleMasterScenario('stale-master'),
+  },
+  {
+    name: "an unrelated master gets a replica's address",
+    story: 'The sentinels leave it and its replica alone, and take their own replica back when it returns.',
+    plan: reusedAddressScenario('reused-address'),
+  },
+  {
+    name: 'an operator orders a failover in a healthy group',
+    story: 'The master hands over to a replica, which then has every acknowledged write.',
+    plan: plannedFailoverScenario('planned-failover'),
   },
   {
     name: 'a former master returns with a higher offset',
     story:
-      'The master is cut off together with a client that continues to write to it, and a replica is promoted. The former master returns with a longer stream of its own history and must replace it by the new one.',
-    plan: sentinelScenario('higher-offset', [
-      at(2000, 12_000, { kind: 'partition', left: ['server-1', 'client-1'], right: null }),
-    ]),
+      'The master is cut off together with a client that continues to write to it, and a replica is promoted. The former master returns with a longer stream of its own history and must save it, and replace it by the new one.',
+    plan: isolatedMasterScenario('higher-offset'),
   },
   {
     name: 'a master is cut off from its replicas but not from the sentinels',
