@@ -17,7 +17,7 @@ import type { Scene } from '../run/scene.js';
 import { KEY_PREFIX, type Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 
-const SAVED_FILE = /^(lost-writes|lost-data|replaced-data)-.*\.(aof|rdb)$/;
+const SAVED_FILE = /^(lost-writes|lost-data|rewound-writes|rewound-data|replaced-data)-.*\.(aof|rdb)$/;
 /** The names of the keys are too short to be compressed. */
 const KEYS = new RegExp(`${KEY_PREFIX}\\d+`, 'g');
 
