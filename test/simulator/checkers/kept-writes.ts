@@ -6,8 +6,8 @@
  * - A fault interrupted the load of a snapshot, for which the replica had already dropped its dataset.
  * - An operator's command, such as FLUSHALL, dropped the dataset.
  * - A node deleted the keys of a slot that an operator has moved. migrated-keys.ts and whole-slots.ts judge that.
- * - A server that keeps nothing on disk resynchronized, and its master has not lost the write in a restart, so the write was
- *   the unreplicated tail of a failover. Without sentinels and cluster it may follow a restarted master too, because nothing can fail over.
+ * - A server that keeps nothing on disk resynchronized. The write must be the tail of a failover, not one that its master has lost
+ *   in a restart, unless nothing can fail over, or the server has restarted too and had the write from a leftover snapshot.
  * - The server had saved the write, and has deleted that file for a newer one of the same kind.
  */
 import { keySlot } from '../../../src/base/resp/key-slot.js';
@@ -115,7 +115,12 @@ class Removals {
     const text = `${member.name} dropped them for the data of ${masterName} ${this.now}`;
     const { appendonly, save } = server.config.values;
     const isDiskless = !appendonly && save.length === 0;
-    const lostByMaster = scene.plan.kind === 'replication' ? undefined : this.heldAtEnd.get(masterName);
+    const hasRestarted = (name: string, write: Write): boolean =>
+      this.heldAtEnd.get(name)?.has(write) === true;
+    const canFailOver = (write: Write): boolean =>
+      scene.plan.kind !== 'replication' &&
+      hasRestarted(masterName, write) &&
+      !hasRestarted(member.name, write);
     const unsaved: Removal = { text, excuse: server.dispatcher.isExecuting ? "an operator's command" : null };
     const tail: Removal = { text, excuse: 'tail of a server without files' };
     const saved = savedWrites(scene, member);
@@ -125,7 +130,7 @@ class Removals {
       if (name !== undefined) {
         const savedIn = { server: member, name, beside };
         this.latest.set(write, { text: `${text}, and ${name} has vanished`, excuse: null, savedIn });
-      } else this.latest.set(write, isDiskless && lostByMaster?.has(write) !== true ? tail : unsaved);
+      } else this.latest.set(write, isDiskless && !canFailOver(write) ? tail : unsaved);
     }
     this.loads.set(member.name, unsaved);
   }
