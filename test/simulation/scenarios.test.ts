@@ -53,6 +53,11 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
   },
+  'a master restarts empty, and only the sentinels have guards': (coverage, trace) => {
+    expect(trace).not.toContain('Not following this master');
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
+  },
   'a master restarts from an old snapshot': (coverage) => {
     expect(coverage.get('starts from a snapshot with keys')).toBe(1);
     expect(coverage.get('promotions')).toBe(1);

@@ -1,25 +1,12 @@
-/** Deliberate faults in the guards against failovers that go wrong. */
+/** Deliberate faults in the guards that are off by default. data-loss.test.ts has the others. */
 import { Persistence } from '../../../src/engine/persistence/persistence.js';
-import { DECIDERS, type Fault } from '../../simulator/faults/fault.js';
+import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import { LostInstances } from '../../../src/sentinel/lost-instances.js';
-import { LastCopyGuard } from '../../../src/replication/last-copy/last-copy-guard.js';
-import type { MasterReport } from '../../../src/replication/last-copy/master-report.js';
-import type { Verdict } from '../../../src/replication/last-copy/verdict.js';
-import {
-  at,
-  clusterScenario,
-  EMPTY_MASTER,
-  sentinelScenario,
-  WITHOUT_PERSISTENCE,
-} from '../../simulator/scenarios/scenarios.js';
+import { clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch, patchGetter, type Patch } from './patch.js';
-
-function copyEverything(): Patch[] {
-  return patch(LastCopyGuard, 'judge' as never, () => (() => ({ kind: 'covered' })) as never);
-}
+import { patch, patchGetter } from './patch.js';
 
 /** The replica in the preferred zone is cut off from the master a second before that dies. */
 function preferredIsBehind(seed: string): Plan {
@@ -58,31 +45,7 @@ function minorityWithServers(seed: string): Plan {
   return { ...sentinelScenario(seed, faults, topology), hasGuards: true };
 }
 
-/** Nobody can replace a master that has lost its disk, and it starts a second time. */
-function secondEmptyStart(seed: string): Plan {
-  const faults = [
-    at(1000, 4000, { kind: 'partition', left: [DECIDERS], right: null }),
-    at(1000, 100, { kind: 'replacement', target: 'server-1' }),
-    at(2500, 100, { kind: 'shutdown', target: 'server-1', how: 'SIGTERM' }),
-  ];
-  return { ...sentinelScenario(seed, faults), hasGuards: true };
-}
-
 testMutations([
-  {
-    name: 'a master that has come back empty counts as one that knows the history after its second start',
-    apply: () =>
-      patch(
-        LastCopyGuard,
-        'judge' as never,
-        (original: (report: MasterReport) => Verdict) =>
-          function (this: LastCopyGuard, report: MasterReport) {
-            return report.process?.hasLoadedLog === true ? { kind: 'covered' } : original.call(this, report);
-          } as never,
-      ),
-    plan: secondEmptyStart,
-    rules: ['empty-master'],
-  },
   {
     name: 'sentinels forget all others that they do not reach',
     apply: () => patch(LostInstances, 'isLeftOver' as never, () => (() => true) as never),
@@ -111,25 +74,5 @@ testMutations([
     plan: preferredIsBehind,
     timings: 5,
     rules: ['best-replica'],
-  },
-  {
-    name: 'a replica copies the dataset of a master that has come back empty',
-    apply: copyEverything,
-    plan: (seed) => ({ ...sentinelScenario(seed, EMPTY_MASTER, WITHOUT_PERSISTENCE), hasGuards: true }),
-    timings: 2,
-    rules: ['empty-master'],
-  },
-  {
-    name: 'a replica in a cluster copies the dataset of a master that has come back empty',
-    apply: copyEverything,
-    plan: (seed) => {
-      const faults = [{ kind: 'kill', target: 'm1', atMs: 3000, forMs: 200 }] as const;
-      return {
-        ...clusterScenario(seed, faults, { persistence: 'none', nodeTimeoutMs: 3000 }),
-        hasGuards: true,
-      };
-    },
-    timings: 2,
-    rules: ['empty-master'],
   },
 ]);

@@ -4,10 +4,10 @@
  *
  * - A fault or an operator ended the process that had it, or destroyed the disk with its saved file.
  * - A fault interrupted the load of a snapshot, for which the replica had already dropped its dataset.
- * - An operator's command, such as FLUSHALL, dropped the dataset.
+ * - An operator's command, such as FLUSHALL or CLUSTER REPLICATE, dropped the dataset.
  * - A node deleted the keys of a slot that an operator has moved. migrated-keys.ts and whole-slots.ts judge that.
- * - A server that keeps nothing on disk resynchronized. The write must be the tail of a failover, not one that its master has lost
- *   in a restart, unless nothing can fail over, or the server has restarted too and had the write from a leftover snapshot.
+ * - A server that keeps nothing on disk resynchronized within its group. That excuses the tail of a failover. It excuses a write
+ *   that the master has lost in a restart only if nothing can promote the server, or if that has restarted too, from a leftover snapshot.
  * - The server had saved the write, and has deleted that file for a newer one of the same kind.
  */
 import { keySlot } from '../../../src/base/resp/key-slot.js';
@@ -16,6 +16,7 @@ import { finalMasters } from '../run/final-masters.js';
 import type { Scene } from '../run/scene.js';
 import { KEY_PREFIX, type Write } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { MASTER_NAME } from '../world/simulated-sentinels.js';
 
 const SAVED_FILE = /^(lost-writes|lost-data|rewound-writes|rewound-data|replaced-data)-.*\.(aof|rdb)$/;
 /** The names of the keys are too short to be compressed. */
@@ -109,20 +110,25 @@ class Removals {
     };
   }
 
-  private noteDropped(member: SimulatedMember, { server, replication }: DataService, writes: Write[]): void {
+  private noteDropped(member: SimulatedMember, service: DataService, writes: readonly Write[]): void {
     const { scene } = this;
+    const { server, replication, cluster } = service;
     const masterName = scene.world.nameOf(replication.role?.link.host ?? '');
     const text = `${member.name} dropped them for the data of ${masterName} ${this.now}`;
+    const isLeavingShard = (cluster?.view.datasetShardId ?? null) !== null;
+    const isReassigned = scene.plan.faults.some(
+      (fault) => fault.kind === 'replica-move' && fault.target === member.name,
+    );
+    const isOrdered = server.dispatcher.isExecuting || (isLeavingShard && isReassigned);
+    const unsaved: Removal = { text, excuse: isOrdered ? "an operator's command" : null };
+    const tail: Removal = { text, excuse: 'tail of a server without files' };
     const { appendonly, save } = server.config.values;
-    const isDiskless = !appendonly && save.length === 0;
+    const mayDropTail = !appendonly && save.length === 0 && !isLeavingShard;
     const hasRestarted = (name: string, write: Write): boolean =>
       this.heldAtEnd.get(name)?.has(write) === true;
-    const canFailOver = (write: Write): boolean =>
-      scene.plan.kind !== 'replication' &&
-      hasRestarted(masterName, write) &&
-      !hasRestarted(member.name, write);
-    const unsaved: Removal = { text, excuse: server.dispatcher.isExecuting ? "an operator's command" : null };
-    const tail: Removal = { text, excuse: 'tail of a server without files' };
+    const isCandidate = canBePromoted(scene, member);
+    const mustRefuse = (write: Write): boolean =>
+      isCandidate && hasRestarted(masterName, write) && !hasRestarted(member.name, write);
     const saved = savedWrites(scene, member);
     const beside = savedFilesOf(member);
     for (const write of writes) {
@@ -130,7 +136,7 @@ class Removals {
       if (name !== undefined) {
         const savedIn = { server: member, name, beside };
         this.latest.set(write, { text: `${text}, and ${name} has vanished`, excuse: null, savedIn });
-      } else this.latest.set(write, isDiskless && !canFailOver(write) ? tail : unsaved);
+      } else this.latest.set(write, mayDropTail && !mustRefuse(write) ? tail : unsaved);
     }
     this.loads.set(member.name, unsaved);
   }
@@ -179,6 +185,15 @@ class Removals {
   private get now(): string {
     return `at ${(this.scene.nowMs / 1000).toFixed(3)} s`;
   }
+}
+
+/** Sentinels promote only a replica that they know. */
+function canBePromoted({ plan, world }: Scene, server: SimulatedMember): boolean {
+  const isKnownTo = ({ sentinelService }: SimulatedMember): boolean =>
+    sentinelService?.sentinel.masters
+      .get(MASTER_NAME)
+      ?.servers.some(({ address }) => address.ip === server.address) === true;
+  return plan.kind === 'cluster' || world.members.some(isKnownTo);
 }
 
 function kindOf(fileName: string): string | undefined {

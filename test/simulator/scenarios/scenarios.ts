@@ -243,6 +243,13 @@ export function isolatedMasterScenario(seed: string): SentinelPlan {
   return sentinelScenario(seed, faults);
 }
 
+/** The servers have no guards and Redis's delay before a snapshot, and the master restarts empty. */
+function unguardedServersScenario(seed: string): SentinelPlan {
+  const delay = { name: 'repl-diskless-sync-delay', value: '5', targets: ALL_SERVERS, gapMs: 0 };
+  const faults = [at(0, 0, { kind: 'setting', ...delay }), ...EMPTY_MASTER];
+  return { ...sentinelScenario(seed, faults, WITHOUT_PERSISTENCE), unguarded: 'servers' };
+}
+
 export function emptyShardMasterScenario(seed: string): ClusterPlan {
   const faults = [at(3000, 200, { kind: 'kill', target: 'm1' })];
   return clusterScenario(seed, faults, { persistence: 'none', nodeTimeoutMs: 3000 });
@@ -297,6 +304,11 @@ export const scenarios: readonly Scenario[] = [
     story:
       'The master comes back empty before it is suspected. The replicas keep the data, and one of them replaces the master.',
     plan: sentinelScenario('refused-empty', EMPTY_MASTER, WITHOUT_PERSISTENCE),
+  },
+  {
+    name: 'a master restarts empty, and only the sentinels have guards',
+    story: 'The sentinels promote a replica before the master sends its snapshot.',
+    plan: unguardedServersScenario('unguarded-servers'),
   },
   {
     name: 'a master restarts from an old snapshot',

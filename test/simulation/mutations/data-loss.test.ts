@@ -1,0 +1,133 @@
+/** Deliberate faults in `data-loss-guards`. */
+import { LastCopyGuard } from '../../../src/replication/last-copy/last-copy-guard.js';
+import type { MasterReport } from '../../../src/replication/last-copy/master-report.js';
+import { SavedCopies } from '../../../src/replication/last-copy/saved-copies.js';
+import type { Verdict } from '../../../src/replication/last-copy/verdict.js';
+import { Failovers } from '../../../src/sentinel/failover/failovers.js';
+import { HistoryChecks } from '../../../src/sentinel/history/history-checks.js';
+import { Replica } from '../../../src/sentinel/instances/replica.js';
+import { DECIDERS } from '../../simulator/faults/fault.js';
+import type { Plan } from '../../simulator/plan/plan.js';
+import {
+  at,
+  EMPTY_MASTER,
+  emptyShardMasterScenario,
+  isolatedMasterScenario,
+  oldSnapshotScenario,
+  plannedFailoverScenario,
+  replicationScenario,
+  reusedAddressScenario,
+  sentinelScenario,
+  staleMasterScenario,
+  WITHOUT_PERSISTENCE,
+} from '../../simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch, patchGetter, type Patch } from './patch.js';
+
+/** A replica takes such a master for one that has all of its writes. */
+function trustMasters(isTrusted: (report: MasterReport) => boolean = () => true): Patch[] {
+  return patch(
+    LastCopyGuard,
+    'judge' as never,
+    (original: (report: MasterReport) => Verdict) =>
+      function (this: LastCopyGuard, report: MasterReport): Verdict {
+        return isTrusted(report) ? { kind: 'covered' } : original.call(this, report);
+      } as never,
+  );
+}
+
+/** The sentinels are cut off for a while, so that only the replicas' own guard protects them. */
+function withLateSentinels(plan: Plan): Plan {
+  const partition = at(900, 6000, { kind: 'partition', left: [DECIDERS], right: null });
+  return { ...plan, faults: [partition, ...plan.faults], chaosMs: 9000 };
+}
+
+function secondEmptyStart(seed: string): Plan {
+  const faults = [
+    at(1000, 100, { kind: 'replacement', target: 'server-1' }),
+    at(2500, 100, { kind: 'shutdown', target: 'server-1', how: 'SIGTERM' }),
+  ];
+  return withLateSentinels(sentinelScenario(seed, faults));
+}
+
+/** The replicas are behind, so a failover that does not wait for them loses writes. */
+function failoverWithSlowReplicas(seed: string): Plan {
+  const plan = plannedFailoverScenario(seed);
+  return {
+    ...plan,
+    latency: { minMs: 1, maxMs: 20 },
+    workload: { ...plan.workload, thinkMs: 2, waitShare: 0 },
+  };
+}
+
+testMutations([
+  {
+    name: 'a replica copies the dataset of a master that has come back empty',
+    apply: trustMasters,
+    plan: (seed) => withLateSentinels(sentinelScenario(seed, EMPTY_MASTER, WITHOUT_PERSISTENCE)),
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a replica copies the dataset of a master that has come back with an old snapshot',
+    apply: () => trustMasters(({ process }) => process !== null && process.keys.total > 0),
+    plan: (seed) => withLateSentinels(oldSnapshotScenario(seed)),
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a replica trusts the new log of an empty master after its second start',
+    apply: () => trustMasters(({ process }) => process?.hasLoadedLog === true),
+    plan: secondEmptyStart,
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a replica in a cluster copies the dataset of a master that has come back empty',
+    apply: trustMasters,
+    plan: emptyShardMasterScenario,
+    timings: 2,
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a former master does not save the writes that the failover discards',
+    apply: () => patch(SavedCopies, 'saveTail', () => (_source, _offset, done) => done(null)),
+    plan: isolatedMasterScenario,
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a replica without sentinels follows an empty master, and does not save its data',
+    apply: () => patch(SavedCopies, 'saveSnapshot', () => (_doubt, done) => done(null)),
+    plan: (seed) => replicationScenario(seed, [at(2000, 100, { kind: 'replacement', target: 'server-1' })]),
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'sentinels promote a stale former master',
+    apply: () => patch(Replica, 'historyProblem' as never, () => (() => null) as never),
+    plan: staleMasterScenario,
+    timings: 2,
+    rules: ['stale-promotion'],
+  },
+  {
+    name: "sentinels reconfigure an unrelated master at a replica's address",
+    apply: () =>
+      all(
+        patchGetter(Replica, 'isOutsider', () => false),
+        patch(HistoryChecks, 'mayReconfigure', () => () => true),
+      ),
+    plan: reusedAddressScenario,
+    rules: ['unrelated-group'],
+  },
+  {
+    name: 'SENTINEL FAILOVER does not wait for the replica',
+    apply: () =>
+      patch(
+        Failovers,
+        'order',
+        (original) =>
+          function (this: Failovers, master, _mode, outcome) {
+            original.call(this, master, 'forced', outcome);
+          },
+      ),
+    plan: failoverWithSlowReplicas,
+    timings: 3,
+    rules: ['planned-failover'],
+  },
+]);
