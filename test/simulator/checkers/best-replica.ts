@@ -1,8 +1,8 @@
 /**
  * The leader never promotes a replica that is plainly worse than another one. A replica is better if it has more of the
  * stream, or if it has the group's data and the chosen one has those of another master. It must also be as eligible:
- * alive, with an INFO reply as fresh, with the same priority, and with a link to the master that was not down for too
- * long.
+ * alive, with an INFO reply as fresh, with the same priority, not stale or foreign by the sentinel's verdict, and with a link
+ * to the master that was not down for too long.
  */
 import { HAS_TAKEN_OVER } from '../../../src/failover/leadership-steps.js';
 import type { ReplicaFacts } from '../../../src/failover/replica-ranking.js';
@@ -58,6 +58,7 @@ function isAsGood(other: ReplicaFacts, chosen: ReplicaFacts, maxMasterLinkDownMs
     other.infoAgeMs !== null &&
     other.infoAgeMs <= Math.min(FRESH_MS, chosen.infoAgeMs ?? 0) &&
     other.promotionRefused === null &&
+    (other.historyProblem ?? null) === null &&
     other.masterLinkDownMs >= 0 &&
     other.masterLinkDownMs <= maxMasterLinkDownMs
   );

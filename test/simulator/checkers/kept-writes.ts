@@ -4,14 +4,17 @@
  *
  * - A fault or an operator ended the process that had it, or destroyed the disk with its saved file.
  * - A fault interrupted the load of a snapshot, for which the replica had already dropped its dataset.
- * - An operator's command, such as FLUSHALL or CLUSTER REPLICATE, dropped the dataset.
- * - A node deleted the keys of a slot that an operator has moved. migrated-keys.ts and whole-slots.ts judge that.
+ * - An operator's command, such as CLUSTER REPLICATE, dropped the dataset.
  * - A server that keeps nothing on disk resynchronized within its group. That excuses the tail of a failover. It excuses a write
  *   that the master has lost in a restart only if nothing can promote the server, or if that has restarted too, from a leftover snapshot.
  * - The server had saved the write, and has deleted that file for a newer one of the same kind.
+ *
+ * A write may also be missing if any server has deleted it for an operator's FLUSHALL or slot move, because a server that was away
+ * then drops it with good reason. migrated-keys.ts and whole-slots.ts judge the moves.
  */
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
+import type { Fault } from '../faults/fault.js';
 import { finalMasters } from '../run/final-masters.js';
 import type { Scene } from '../run/scene.js';
 import { KEY_PREFIX, type Write } from '../workload/write-ledger.js';
@@ -49,7 +52,9 @@ export function checkKeptWrites(scene: Scene): void {
     for (const write of scene.writes.acknowledged) {
       if (masters.some((database) => database.exists(write.key))) continue;
       const removal = removals.latest.get(write);
-      const outcome = saved.has(write) ? 'saved in a file' : excuseOf(removal);
+      const outcome = saved.has(write)
+        ? 'saved in a file'
+        : (removals.ordered.get(write) ?? excuseOf(removal));
       const text = removal?.text ?? 'no known event removed them';
       if (outcome === null) unexcused.set(text, [...(unexcused.get(text) ?? []), write]);
       else scene.emit('counted', `writes not in the group: ${outcome}`);
@@ -72,6 +77,8 @@ function excuseOf(removal: Removal | undefined): string | null {
 /** Records the latest event that has removed a copy of each write. */
 class Removals {
   readonly latest = new Map<Write, Removal>();
+  /** The writes that an operator has deleted, with the cause. */
+  readonly ordered = new Map<Write, string>();
   /** By server: the writes that it had in memory when a process ended. */
   private readonly heldAtEnd = new Map<string, Set<Write>>();
   /** By server: the removal of its dataset for a snapshot that it has not loaded yet. */
@@ -113,6 +120,9 @@ class Removals {
   private noteDropped(member: SimulatedMember, service: DataService, writes: readonly Write[]): void {
     const { scene } = this;
     const { server, replication, cluster } = service;
+    const isFlush = (fault: Fault): boolean => fault.kind === 'command' && fault.args[0] === 'FLUSHALL';
+    if (server.dispatcher.isExecuting && scene.plan.faults.some(isFlush))
+      for (const write of writes) this.ordered.set(write, 'FLUSHALL');
     const masterName = scene.world.nameOf(replication.role?.link.host ?? '');
     const text = `${member.name} dropped them for the data of ${masterName} ${this.now}`;
     const isLeavingShard = (cluster?.view.datasetShardId ?? null) !== null;
@@ -148,10 +158,8 @@ class Removals {
         ? slot >= fault.slot && slot < fault.slot + fault.count
         : fault.kind === 'slot-move' && fault.slot === slot,
     );
-    this.latest.set(write, {
-      text: `${name} deleted them ${this.now}`,
-      excuse: isMoved ? 'slot move' : null,
-    });
+    if (isMoved) this.ordered.set(write, 'slot move');
+    else this.latest.set(write, { text: `${name} deleted them ${this.now}`, excuse: null });
   }
 
   private noteEnd({ name, dataService }: SimulatedMember): void {
