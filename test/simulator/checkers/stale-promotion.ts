@@ -1,9 +1,12 @@
 /**
  * With `data-loss-guards` a sentinel does not promote a former master that it has seen replaced, that has not replicated since, and
  * that lacks a write which the successor had acknowledged before its last report to this sentinel.
+ *
+ * The exception is a successor that has restarted without writes of the former master, whose copy may then be the last one.
  */
 import { HAS_TAKEN_OVER } from '../../../src/failover/leadership-steps.js';
 import type { Scene } from '../run/scene.js';
+import type { Write } from '../workload/write-ledger.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 
 /** For drifting clocks. */
@@ -16,8 +19,17 @@ export function checkStalePromotion(scene: Scene): void {
   const linkedMs = new Map<string, number>();
   /** By sentinel: when its present process has switched away from each server. */
   const replacedMs = new Map<string, Map<string, number>>();
+  /** By server: the writes that it lacked at its latest start, unless it has replicated since. */
+  const lackedAtStart = new Map<string, Write[]>();
+  scene.on('started', ({ name, dataService }) => {
+    const lacks = ({ key }: Write): boolean =>
+      dataService?.server.keyspace.databases[0].exists(key) === false;
+    lackedAtStart.set(name, scene.writes.all.filter(lacks));
+  });
   scene.on('turn', ({ name }, { replication }) => {
-    if (replication.role?.link.isUp === true) linkedMs.set(name, scene.nowMs);
+    if (replication.role?.link.isUp !== true) return;
+    linkedMs.set(name, scene.nowMs);
+    lackedAtStart.delete(name);
   });
   scene.on('composed', ({ name }) => replacedMs.set(name, new Map()));
   scene.on('failover-event', ({ name, sentinelService }, event) => {
@@ -32,6 +44,7 @@ export function checkStalePromotion(scene: Scene): void {
     if (sinceMs === undefined || reportMs === null || event.reasons === HAS_TAKEN_OVER) return;
     const database = world.member(chosen).dataService?.server.keyspace.databases[0];
     if (database === undefined || (linkedMs.get(chosen) ?? 0) > sinceMs) return;
+    if (lackedAtStart.get(successor)?.some(({ key }) => database.exists(key)) === true) return;
     const knownUntilMs = scene.nowMs - (sentinel.nowMs() - reportMs) - MARGIN_MS;
     const missing = scene.writes.acknowledged.filter(
       ({ server, sentMs, acknowledgedMs, key }) =>
