@@ -308,6 +308,7 @@ export class ReportHandler {
         master.reportedRole === 'master' &&
         (master.durable === null || master.leadingTerm !== null) &&
         !master.suspected &&
+        !master.history.isMasterInDoubt &&
         !master.agreement.holds &&
         master.infoAtMs !== null &&
         nowMs - master.infoAtMs < SANE_INFO_PERIODS * infoMs,

@@ -232,12 +232,18 @@ describe('a former master', () => {
     write(group, 'server-1', 'key');
     const heal = group.virtualWorld.network.partition('server-1');
     group.untilPublished('+switch-master');
+    group.advance(1000);
     group.kill('server-2');
     group.advance(3000);
     heal();
     group.advance(20_000);
     group.restart('server-2');
     group.advance(20_000);
+    // Without a delay before the snapshot, that order would erase it.
+    const corrections = group.published.filter(({ channel }) => channel === '+convert-to-slave');
+    expect(
+      corrections.filter(({ payload }) => payload.startsWith(`slave ${group.address('server-1')}:`)),
+    ).toEqual([]);
     expect(sizesOf(group, 'server-1', 'server-2')).toEqual([KEYS, KEYS]);
   });
 
