@@ -60,7 +60,6 @@ export class MasterSwitcher {
       // Its last report may be ten seconds old, and the promoted replica has about the keys that it had in the end.
       former.record = record && { ...record, keys: promoted?.record?.keys ?? record.keys, past: 'replaced' };
     }
-    master.history.restart = null;
     sentinel.historyChecks.review(master);
     if (wasUnreachable) former?.link.expectFailure();
     if (master.expectsReturns) former?.link.expectReturn();
@@ -76,6 +75,7 @@ export class MasterSwitcher {
     sentinel.failovers.drop(master);
     sentinel.ledger.forgetCandidate(master.name);
     master.agreement.clear();
+    master.history.forgetRestart();
     master.reports.withdrawAll();
     master.publishedHold = '';
     for (const peer of master.peers.values()) {

@@ -24,4 +24,11 @@ export class GroupHistory {
     const samples = saved?.samples.map((sample) => ({ ...sample, atMs: nowMs + sample.atMs }));
     this.progress = new Progress(this.lineage, samples);
   }
+
+  /** The master has been replaced. Its loss must not count against its successor, which would be replaced without ODOWN. */
+  forgetRestart(): void {
+    this.restart = null;
+    this.holders = new Set();
+    this.isMasterInDoubt = false;
+  }
 }

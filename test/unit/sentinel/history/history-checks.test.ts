@@ -105,6 +105,21 @@ describe('a master that restarts before its timeout', () => {
     expect(group.call('server-1', 'GET', 'counter')).toBe('2');
   });
 
+  it('passes its failure on to its successor at no moment of the switch', () => {
+    const group = startGroup(2, SLOW);
+    const { events, masters } = group.sentinel('sentinel-1');
+    const failures: unknown[] = [];
+    const publish = events.publish.bind(events);
+    events.publish = (event) => {
+      if (event.kind === 'replica-found') failures.push(masters.get(MASTER_NAME)?.hasFailed);
+      publish(event);
+    };
+    write(group, 'server-1', 'key');
+    restart(group, 'server-1');
+    group.advance(1000);
+    expect(failures).toEqual([false]);
+  });
+
   it('is replaced if only one sentinel has guards', () => {
     const group = new SentinelWorld();
     group.startServer('server-1', null, [...STOCK, 'repl-diskless-sync-delay 5']);
