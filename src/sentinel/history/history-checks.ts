@@ -161,6 +161,8 @@ export class HistoryChecks {
     if (restart === null || dataset === null || replica.identifiedSinceMs === null) return false;
     const [facts, group] = [this.#factsOf(replica, dataset), groupRecordOf(master)];
     const verdict = judgeHistory(facts, group);
+    // A stale copy is no better than what clients have written to the master since.
+    if (verdict.kind === 'stale' && dataset.keys.all <= (master.dataset?.keys.all ?? 0)) return false;
     return (mayReconfigure(verdict) || verdict.kind === 'ahead') && hasMoreThan(restart, facts, group);
   }
 

@@ -262,6 +262,22 @@ describe('a former master', () => {
     expect(sizesOf(group, 'server-1', 'server-2')).toEqual([KEYS, KEYS]);
   });
 
+  it('does not take over if its restarted successor has got more keys than it has', () => {
+    const group = startGroup(2, {}, AOF);
+    write(group, 'server-1', 'old', 5);
+    replace(group, 'server-1');
+    group.member('server-2').replaceMachine();
+    group.member('server-2').appendConfiguration(['replicaof no one']);
+    group.restart('server-2');
+    group.advance(1000);
+    write(group, 'server-2', 'new');
+    group.advance(11_000);
+    group.kill('server-2');
+    group.restart('server-1');
+    group.advance(20_000);
+    expect(group.masterAt('sentinel-1')).toBe('server-2');
+  });
+
   it('keeps the only copy if its successor has lost the data and has been written to for long', () => {
     const group = startGroup(2);
     write(group, 'server-1', 'key');
