@@ -143,10 +143,16 @@ export class HistoryChecks {
     );
     const first = refusing.at(0) ?? holders.at(0);
     const hadLostData = master.hasLostData;
+    // The group's servers may be down, and then none shows that the master's address has gone to another server.
+    const isStranger =
+      restart?.position === null &&
+      restart.loaded.keys.all > 0 &&
+      restart.loaded.configFile !== master.record?.configFile;
     history.holders = new Set(holders);
     history.isMasterInDoubt =
       holders.length > 0 ||
       master.dataset?.isLoading === true ||
+      isStranger ||
       (restart !== null && replicas.some((replica) => replica.link.isUp && !hasReported(replica)));
     if (first !== undefined && !hadLostData) {
       const peer = first.reference;

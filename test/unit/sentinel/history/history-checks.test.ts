@@ -372,6 +372,27 @@ describe('a server of another group at a reused address', () => {
     expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toHaveLength(2);
   });
 
+  it("does not bring its replicas into the group while it has the master's address and nothing can replace it", () => {
+    const group = startGroup(2);
+    write(group, 'server-1', 'ours');
+    group.kill('server-2');
+    group.advance(3000);
+    const address = group.address('server-1');
+    group.losePower('server-1');
+    group.virtualWorld.changeAddress('server-1');
+    group.virtualWorld.host('their-master').switchOff();
+    group.virtualWorld.changeAddress('their-master', address);
+    const heal = group.virtualWorld.network.partition(group.sentinelNames());
+    group.startServer('their-master', null, STOCK);
+    group.startServer('their-replica', 'their-master', STOCK);
+    group.advance(1000);
+    write(group, 'their-master', 'theirs', 50);
+    heal();
+    group.advance(30_000);
+    expect(group.has('+reboot')).toBe(true);
+    expect(entryOf(group, 'their-replica')).toBeUndefined();
+  });
+
   it("is replaced and left alone if it is a replica at the master's address", () => {
     const group = startGroup(2, SLOW);
     write(group, 'server-1', 'ours');
