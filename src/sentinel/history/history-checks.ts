@@ -146,7 +146,7 @@ export class HistoryChecks {
     // The group's servers may be down, and then none shows that the master's address has gone to another server.
     const isStranger =
       restart?.position === null &&
-      restart.loaded.keys.all > 0 &&
+      restart.loaded.keys.total > 0 &&
       restart.loaded.configFile !== master.record?.configFile;
     history.holders = new Set(holders);
     history.isMasterInDoubt =
@@ -168,7 +168,7 @@ export class HistoryChecks {
     const [facts, group] = [this.#factsOf(replica, dataset), groupRecordOf(master)];
     const verdict = judgeHistory(facts, group);
     // A stale copy is no better than what clients have written to the master since.
-    if (verdict.kind === 'stale' && dataset.keys.all <= (master.dataset?.keys.all ?? 0)) return false;
+    if (verdict.kind === 'stale' && dataset.keys.total <= (master.dataset?.keys.total ?? 0)) return false;
     return (mayReconfigure(verdict) || verdict.kind === 'ahead') && hasMoreThan(restart, facts, group);
   }
 
