@@ -6,7 +6,7 @@
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
  *   Only commands that overlap an excused loss of writes are exempt (run/loss-windows.ts).
  * - The proxy disconnects only subscribers (each-message-once.ts), and writers that may have lost a write (workload/proxy-closings.ts).
- * - In front of servers that are not durable, no connection sees its own write undone, unless keys move between shards.
+ * - In front of servers that are not durable, no connection sees its own write undone, unless keys move between shards or an operator flushes them.
  * - A client above a shrunk limit may get the errors of that limit, but no false reply.
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
@@ -40,7 +40,9 @@ export function checkEachCommandOnce(scene: Scene): void {
   scene.on('undone', (problem) => {
     const { plan } = scene;
     const keysMove = plan.faults.some(({ kind }) => kind === 'slot-move' || kind === 'whole-slot-move');
-    if ((plan.durability?.acknowledgements ?? 0) === 0 && !keysMove) scene.violate('hidden-loss', problem);
+    const isFlushed = plan.faults.some((fault) => fault.kind === 'command' && fault.args[0] === 'FLUSHALL');
+    if ((plan.durability?.acknowledgements ?? 0) === 0 && !keysMove && !isFlushed)
+      scene.violate('hidden-loss', problem);
   });
   scene.on('ending', look);
   scene.on('fault', () => scene.world.members.forEach(look));

@@ -5,7 +5,13 @@ import type { Scene } from '../run/scene.js';
 /** Called when a client connects. Returns the function to call when the proxy closes it. */
 export function judgeClosing(scene: Scene, problem: string): () => void {
   const sentMs = scene.nowMs;
-  if (!firstMasters.has(scene)) firstMasters.set(scene, historiesOfMasters(scene));
+  if (!firstMasters.has(scene)) {
+    firstMasters.set(scene, historiesOfMasters(scene));
+    // A replaced master that was never demoted can become the master again, with the same history.
+    scene.on('failover-event', (_member, { kind }) => {
+      if (kind === 'promoted') firstMasters.set(scene, null);
+    });
+  }
   return () => {
     if (historiesOfMasters(scene) === firstMasters.get(scene))
       return scene.violate('proxy-errors', `${problem}, although no master was replaced`);
@@ -17,7 +23,7 @@ export function judgeClosing(scene: Scene, problem: string): () => void {
   };
 }
 
-const firstMasters = new WeakMap<Scene, string>();
+const firstMasters = new WeakMap<Scene, string | null>();
 
 function historiesOfMasters({ dataServers }: Scene): string {
   return dataServers
