@@ -1,20 +1,28 @@
 /** Finds out where the acknowledged writes of a deployment are. It loads each file into a server, as an operator would. */
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { executablePath } from '../../../dist/apps/topologies/programs.js';
-import { KEY_PREFIX, unlessRefused } from './deployment.mjs';
+import { happens, KEY_PREFIX, until } from './deployment.mjs';
 
-const keysOf = (server) => server.call('KEYS', `${KEY_PREFIX}*`);
+const PROBE_MS = 3000;
+
+/** Sentinels close the connections of a server that they reconfigure, so the request may need a second attempt. */
+async function keysOf(server) {
+  let keys;
+  await until(async () => (keys = await server.call('KEYS', `${KEY_PREFIX}*`)));
+  return keys;
+}
 
 async function keysInFile(pool, directory, name) {
   const isSnapshot = name.endsWith('.rdb');
   const reader = await pool.start('vedette', isSnapshot ? [`dir "${directory}"`, `dbfilename ${name}`] : []);
   if (!isSnapshot) {
     const args = ['-p', `${reader.address.port}`, '--pipe'];
-    const input = readFileSync(join(directory, name));
-    const { status, stdout, stderr } = spawnSync(executablePath('vedette-cli'), args, { input });
-    if (status !== 0) throw new Error(`${name} cannot be replayed: ${stdout}${stderr}`);
+    const replay = promisify(execFile)(executablePath('vedette-cli'), args);
+    replay.child.stdin.end(readFileSync(join(directory, name)));
+    await replay;
   }
   const keys = await keysOf(reader);
   await reader.kill();
@@ -27,7 +35,7 @@ export async function takeCensus({ acknowledged, servers, pool }, master) {
   const countFound = (keys) => keys.filter((key) => missing.delete(key)).length;
   const isUp = master.state === 'running';
   const inGroup = isUp ? countFound(await keysOf(master)) : 0;
-  const isWritable = isUp && (await unlessRefused(master.call('SET', '{b}probe', '1'), null)) === 'OK';
+  const isWritable = isUp && (await happens(PROBE_MS, () => master.call('SET', '{b}probe', '1')));
   let onReplica = 0;
   for (const server of servers) if (server.state === 'running') onReplica += countFound(await keysOf(server));
   await Promise.all(servers.map((server) => server.kill()));

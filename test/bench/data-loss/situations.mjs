@@ -194,6 +194,8 @@ export const SITUATIONS = {
       await until(async () => (await survivor.call('CLUSTER', 'NODES')).includes('slave,fail '));
       await sleep(1000);
       await Promise.all([master.kill(), other.kill()]);
+      if ((await survivor.info('master_port', 'replication')) !== `${master.address.port}`)
+        throw new Error('The replica has migrated before the fault. Use a lower --concurrency.');
       await happens(SETTLING_MS, async () => {
         if ((await survivor.call('DBSIZE')) === 0) return isLinked(survivor);
         const isServing = (await unlessRefused(survivor.call('SET', '{b}probe', '1'), null)) === 'OK';

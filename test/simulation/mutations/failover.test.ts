@@ -190,7 +190,8 @@ testMutations([
   {
     name: 'a sentinel does not distinguish the data of different groups',
     apply: () => patch(GroupLineage, 'generationOf', () => () => 1),
-    plan: otherGroupScenario,
+    // The guards would refuse that replica for a second reason.
+    plan: (seed) => ({ ...otherGroupScenario(seed), unguarded: 'all' }),
     timings: 3,
     rules: ['best-replica'],
   },
