@@ -115,6 +115,9 @@ export class Deployment {
     }
     for (const node of this.servers.slice(1))
       await node.call('CLUSTER', 'MEET', HOST, `${this.servers[0].address.port}`);
+    // A master whose slots become known after the first replica would attract a migrating one.
+    const isServing = async (node) => (await node.call('CLUSTER', 'INFO')).includes('cluster_state:ok');
+    await until(() => every(this.servers, isServing));
     for (const [master, ...replicas] of shards) {
       const id = await master.call('CLUSTER', 'MYID');
       await withoutSyncDelay(master, async () => {
@@ -124,7 +127,7 @@ export class Deployment {
     }
     const replicaCount = this.servers.length - shards.length;
     const isReady = async (node) =>
-      (await node.call('CLUSTER', 'INFO')).includes('cluster_state:ok') &&
+      (await isServing(node)) &&
       (await node.call('CLUSTER', 'NODES')).match(/slave/g)?.length === replicaCount;
     await until(() => every(this.servers, isReady));
     return shards;
