@@ -208,6 +208,8 @@ export const LINES = {
       'the silent members that may have the only copy of a write, if that was the reason',
     repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
     repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
+    repl_earlier_histories:
+      'the replication ids before `master_replid2`, each with its end offset; absent without any',
     data_loss_guards: '`yes` while the [guards](failover.md#guards) are on; absent otherwise',
     empty_master:
       '`refused` while this replica keeps data that [its master has lost](failover.md#a-master-that-comes-back-empty), otherwise `none`',

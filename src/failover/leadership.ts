@@ -46,8 +46,8 @@ const MAX_CHOICES = 3;
  */
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
-/** A planned failover is forced when the master has not answered for this time. */
-const MASTER_SILENCE_MS = 2000;
+/** A planned failover is forced when the master has not answered for this time, or for its down-after period. */
+const MAX_SILENCE_MS = 5000;
 /** The limits of the time for which a planned failover stops writes while the replica catches up. */
 const MIN_CATCH_UP_MS = 1000;
 const MAX_CATCH_UP_MS = 5000;
@@ -281,7 +281,7 @@ export class Leadership {
   #look(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
     const mayForce = this.#isPlanned || facts.limits.membersOnly;
-    if (mayForce && this.#awaitsMaster && facts.masterSilentMs >= MASTER_SILENCE_MS) {
+    if (mayForce && this.#awaitsMaster && facts.masterSilentMs >= silenceLimitMs(facts)) {
       if (this.isMasterPaused) actions.push({ do: 'cancel-hand-over' });
       this.#promoteInstead(nowMs, actions);
       return;
@@ -346,7 +346,7 @@ export class Leadership {
 
   /** A master that does not reply has failed by the end of the longer time. */
   #drainTimeoutMs({ offset }: Extract<Stage, { name: 'draining' }>, facts: LeadershipFacts): number {
-    return Math.min(this.#catchUpMs(facts), MAX_CATCH_UP_MS) + (offset === null ? MASTER_SILENCE_MS : 0);
+    return Math.min(this.#catchUpMs(facts), MAX_CATCH_UP_MS) + (offset === null ? silenceLimitMs(facts) : 0);
   }
 
   #limits(nowMs: number, facts: LeadershipFacts): EligibilityLimits {
@@ -514,7 +514,7 @@ export class Leadership {
   #promotionTimeoutMs(facts: LeadershipFacts): number {
     const { failoverTimeoutMs, limits } = facts;
     if (this.#isPlanned && this.#succession === 'hand-over')
-      return this.#catchUpMs(facts) + MASTER_SILENCE_MS;
+      return this.#catchUpMs(facts) + silenceLimitMs(facts);
     return limits.membersOnly && this.#succession !== 'hand-over'
       ? Math.min(failoverTimeoutMs, DURABLE_PROMOTION_TIMEOUT_MS)
       : failoverTimeoutMs;
@@ -581,6 +581,10 @@ export class Leadership {
       { do: 'give-up', noGoodReplica: reason.cause === 'no-good-replica' },
     );
   }
+}
+
+function silenceLimitMs({ downAfterMs }: LeadershipFacts): number {
+  return Math.min(downAfterMs, MAX_SILENCE_MS);
 }
 
 function isForbidden(error: string): boolean {

@@ -4,10 +4,13 @@ import { listedValue, type InfoSection, type InfoWriter } from '../engine/server
 import type { Server } from '../engine/server/server.js';
 import { writeGroupFields } from './group/group-section.js';
 import { NO_REPLICATION_ID } from './identity.js';
+import { formatHistories } from './last-copy/master-report.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';
 
+/** By these a sentinel recognizes a server whose last promotions and restarts it has missed. */
+const MAX_SHOWN_HISTORIES = 8;
 const LONGEST_REASON = 400;
 
 export function replicationSection(server: Server, replication: Replication): InfoSection {
@@ -138,6 +141,9 @@ function writeHistory(info: InfoWriter, server: Server, { history, diskBacklog }
   info.field('master_replid2', previous?.replid ?? NO_REPLICATION_ID);
   info.field('master_repl_offset', history.offset);
   info.field('second_repl_offset', previous?.end ?? -1);
+  const earlier = history.lineage.slice(previous === null ? 1 : 2, MAX_SHOWN_HISTORIES);
+  if (earlier.length > 0 && server.config.values['data-loss-guards'])
+    info.field('repl_earlier_histories', formatHistories(earlier));
   info.field('repl_backlog_active', backlog !== null);
   info.field('repl_backlog_size', backlog?.sizeBytes ?? server.config.values['repl-backlog-size']);
   info.field('repl_backlog_first_byte_offset', backlog?.first ?? 0);

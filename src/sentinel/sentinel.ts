@@ -298,6 +298,7 @@ export class Sentinel implements InstanceWatcher {
     } else {
       instance.infoAsked = 0;
       instance.identifiedSinceMs = null;
+      if (instance.role === 'master') instance.history.lastSeenMs = instance.link.suspicion.lastSignMs;
       this.reports.ask(instance);
     }
   }

@@ -6,7 +6,7 @@
 import type { KeyCounts } from '../../client/info.js';
 import { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
-import { HISTORIES_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import { BY_REPLICA_FIELD, HISTORIES_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import { forksOf, toOffset, type PreviousHistory } from '../identity.js';
@@ -31,6 +31,9 @@ export class DatasetHistory {
     isStored: () => boolean,
   ) {
     server.cronTasks.push(() => this.noteChanges());
+    persistence.snapshots.ownFields.set(BY_REPLICA_FIELD, () =>
+      isStored() && server.role === 'replica' ? '1' : '',
+    );
     persistence.snapshots.ownFields.set(HISTORIES_FIELD, () => {
       const hasPosition = persistence.snapshots.streamPosition() !== null;
       return isStored() ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
@@ -50,6 +53,11 @@ export class DatasetHistory {
     };
   }
 
+  /** Valid until {@link onStarted}. */
+  get isLoadedFromOwnSave(): boolean {
+    return this.server.keyspace.loadedFields.has(BY_REPLICA_FIELD);
+  }
+
   get isEmpty(): boolean {
     return this.server.keyspace.size === 0 && this.persistence.snapshots.functions.length === 0;
   }
@@ -65,7 +73,7 @@ export class DatasetHistory {
   }
 
   onReplaced(): void {
-    this.server.keyspace.loadedFields.delete(HISTORIES_FIELD);
+    for (const name of [HISTORIES_FIELD, BY_REPLICA_FIELD]) this.server.keyspace.loadedFields.delete(name);
     this.isChanged = false;
     this.changeCount = this.server.keyspace.dirty;
     this.changedUpTo = this.history.offset;

@@ -80,6 +80,7 @@ export class LastCopyGuard {
   private assignment: Assignment = 'same';
   private hasRefused = false;
   private isCopy = false;
+  private isLeftover = false;
   private sourceRunId: string | null = null;
   private lastStreamMs = -Infinity;
   /** The dataset came from a master at some time. */
@@ -183,6 +184,8 @@ export class LastCopyGuard {
   /** The server has loaded its files. */
   onStarted(hasPosition: boolean): void {
     const { server, history, persistence } = this.context;
+    const isKept = this.keepsFiles || this.dataset.isLoadedFromOwnSave;
+    this.isLeftover = server.role === 'replica' && this.isPlain && !isKept;
     this.dataset.onStarted();
     this.isCopy = server.role === 'replica' && (hasPosition || history.lineage.length > 1);
     // An empty snapshot may be older than all data. An empty log means that they were deleted.
@@ -224,7 +227,7 @@ export class LastCopyGuard {
   onDatasetAccepted(): void {
     this.securedAtChange = this.saveProblem = null;
     this.securedAfterOffset = Infinity;
-    this.hasRefused = this.isForeign = false;
+    this.hasRefused = this.isForeign = this.isLeftover = false;
     this.endRefusal();
   }
 
@@ -247,6 +250,7 @@ export class LastCopyGuard {
       keys: dataset.keys,
       assignment: context.shard()?.hasOtherShardData() === true ? 'operator' : this.assignment,
       isCopy: this.isCopy,
+      isLeftover: this.isLeftover,
       hasChanges: dataset.hasChanges,
       sourceRunId: this.sourceRunId,
       awayMs: context.server.steadyNowMs - this.lastStreamMs,

@@ -11,6 +11,8 @@ import type { MasterProcess, MasterReport } from './master-report.js';
 
 /** Replicas connect again within this time. A master that has served for longer without one has the data that clients expect. */
 export const RETURN_MS = 60_000;
+/** The servers of a cold start find each other within this time. */
+const LATE_START_MS = 3000;
 /** INFO gives the uptime in whole seconds. */
 const UPTIME_ERROR_MS = 1000;
 /** The PINGs and hello messages by which the files of an idle master and its replica can differ. */
@@ -38,6 +40,8 @@ export interface OwnDataset {
   readonly assignment: Assignment;
   /** It was copied from a master, and this server has been a replica since. */
   readonly isCopy: boolean;
+  /** A server that keeps nothing on disk has loaded it from the file of an earlier synchronization, which may be months old. */
+  readonly isLeftover: boolean;
   /** It has changed since it was copied or loaded. */
   readonly hasChanges: boolean;
   /** The run id of the master with which it was last synchronized. */
@@ -90,7 +94,7 @@ function lossOf(
   tail: Tail,
 ): string | null {
   const { histories, process } = master;
-  if (own.assignment === 'operator') return null;
+  if (own.assignment === 'operator' || own.isLeftover) return null;
   if (process === null) {
     // Offsets go on across failovers, so a lower one under a new id shows a restart.
     const isBehind = isRecent(own) && histories[0].end < own.histories[0].end;
@@ -134,8 +138,8 @@ function unrelatedLoss(
   const wasSource = own.assignment === 'same' && own.isCopy && !own.trustsRestarts;
   if (wasSource && isOlderThanLink(master, own)) return reason;
   if (isEstablished(own, master, hasPast)) return null;
-  // Only the keys tell about a stock AOF, and the master may have deleted some while this server was away.
-  if (master.isPromoted === null && master.hasLoadedLog && !isRecent(own)) return null;
+  // Only the keys tell about a stock AOF, and the master may have deleted some since this server's last write.
+  if (master.isPromoted === null && master.hasLoadedLog) return null;
   const hasFewer = hasFewerKeys(master, own);
   // A snapshot from the time of this replica's writes would have named their history.
   const hasOldSnapshot = own.hasChanges && !master.hasLoadedLog;
@@ -158,7 +162,9 @@ function isRecent(own: OwnDataset): boolean {
 /** The group has gone on without this server. @param hasGoneOn the master has restarted or taken over since the loss */
 function isEstablished(own: OwnDataset, master: MasterProcess, hasGoneOn: boolean): boolean {
   if (own.hasRefused || isRecent(own)) return false;
-  return hasGoneOn || (master.hasChanges && master.uptimeMs > RETURN_MS);
+  // A stock master cannot save the writes that a failover would discard, so it is replaced only if it lacks most keys.
+  const mayLoseMore = master.isPromoted === null && 2 * master.keys.total >= own.keys.total;
+  return hasGoneOn || (master.hasChanges && master.uptimeMs > (mayLoseMore ? LATE_START_MS : RETURN_MS));
 }
 
 /** Keys with a time to live may have expired at the master, so only a large difference counts for those. */

@@ -1,6 +1,7 @@
-/** What INFO says about a server's process and dataset. Stock servers report all of this, except `isGuarded`. */
+/** What INFO says about a server's process and dataset. Stock servers report all of this, except `ancestors` and `isGuarded`. */
 import { countKeys, type KeyCounts } from '../../client/info.js';
 import { NO_REPLICATION_ID } from '../../replication/identity.js';
+import { parseHistories } from '../../replication/last-copy/master-report.js';
 
 export interface DatasetReport {
   readonly runId: string;
@@ -13,6 +14,8 @@ export interface DatasetReport {
   readonly offset: number;
   /** The last offset that it shares with the history of its second id. */
   readonly forkOffset: number;
+  /** The histories before that, with the last shared offset, the latest first. Only Vedette remembers them. */
+  readonly ancestors: readonly { readonly id: string; readonly offset: number }[];
   readonly keys: KeyCounts;
   readonly hasAof: boolean;
   /** The process has loaded no key at its start. False if it does not say so. */
@@ -38,6 +41,10 @@ export function parseDatasetReport(fields: ReadonlyMap<string, string>): Dataset
     ),
     offset: Math.max(number('master_repl_offset'), number('slave_repl_offset')),
     forkOffset: number('second_repl_offset') - 1,
+    ancestors: parseHistories(fields.get('repl_earlier_histories') ?? '').map(({ replid, end }) => ({
+      id: replid,
+      offset: end - 1,
+    })),
     keys: countKeys(fields),
     hasAof,
     hasStartedEmpty: !hasAof && fields.get('rdb_last_load_keys_loaded') === '0',

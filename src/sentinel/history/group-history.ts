@@ -5,11 +5,21 @@ import { Progress } from './progress.js';
 import type { Restart } from './restart.js';
 import type { SavedHistory } from './saved-history.js';
 
+interface ObservedRestart extends Restart {
+  /** When the former process was last seen, and the new one first. */
+  readonly endedMs: number;
+  readonly seenMs: number;
+  /** Whether a replica had the stream until the end, by its first report after the restart. */
+  readonly wasConnected: Map<Replica, boolean>;
+}
+
 export class GroupHistory {
   readonly lineage: GroupLineage;
   readonly progress: Progress;
   /** The master's last restart, while it can still turn out to have lost data. */
-  restart: (Restart & { readonly seenMs: number }) | null = null;
+  restart: ObservedRestart | null = null;
+  /** When the master had last answered before the present connection to it. */
+  lastSeenMs = -Infinity;
   /** The servers that have data which the master has lost. Only these may be promoted. */
   holders: ReadonlySet<Replica> = new Set();
   /** The master has lost data, or has restarted and a replica has not reported since. Its reports are not the group's history. */

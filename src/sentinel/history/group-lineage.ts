@@ -65,9 +65,10 @@ export class GroupLineage {
   }
 
   /** How much of the group's history a dataset has; null if none of its ids is known. */
-  positionOf({ ids, offset, forkOffset }: DatasetReport): Position | null {
+  positionOf({ ids, offset, forkOffset, ancestors }: DatasetReport): Position | null {
     if (this.has(ids[0])) return { id: ids[0], offset };
-    return this.has(ids[1]) ? { id: ids[1], offset: forkOffset } : null;
+    if (this.has(ids[1])) return { id: ids[1], offset: forkOffset };
+    return ancestors.find(({ id }) => this.has(id)) ?? null;
   }
 
   isBefore(a: Position, b: Position): boolean {

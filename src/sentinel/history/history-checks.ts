@@ -22,6 +22,9 @@ import {
   type Verdict,
 } from './verdict.js';
 
+/** A replica that answers later than this after a restart may have been cut off. */
+const PROMPT_REPORT_MS = 1000;
+
 type Server = MonitoredMaster | Replica;
 
 export type HistoryContext = Pick<
@@ -36,6 +39,7 @@ export class HistoryChecks {
   noteReport(server: Server): void {
     const master = groupOf(server);
     if (server.role === 'master') this.#noteRestart(server);
+    else this.#noteConnection(server);
     this.#findHolders(master);
     if (!master.history.isMasterInDoubt) this.#extendHistory(master, server);
     this.review(master);
@@ -121,13 +125,27 @@ export class HistoryChecks {
         loaded: dataset,
         position: isAfterLoss ? earlier.position : lineage.positionOf(dataset),
         isOtherServer: facts.hasOutsiders || !dataset.isMaster || record.configFile !== dataset.configFile,
-        before: earlier?.before ?? progress.latest,
+        before: earlier?.before ?? progress.copy(),
+        endedMs: history.lastSeenMs,
+        wasConnected: earlier?.wasConnected ?? new Map<Replica, boolean>(),
         seenMs,
       };
       for (const replica of master.replicas.values()) this.sentinel.reports.askSince(replica, seenMs);
     }
     // A server that follows one of its replicas has been replaced already.
     if (!isRecent(dataset) || facts.follows === 'group' || master.isDurable) history.restart = null;
+  }
+
+  /** A later report says nothing, because a link that was cut also ends when the partition heals. */
+  #noteConnection(replica: Replica): void {
+    const { restart } = replica.master.history;
+    if (restart === null || restart.wasConnected.has(replica) || (replica.infoAsOfMs ?? 0) < restart.seenMs)
+      return;
+    const nowMs = this.sentinel.nowMs();
+    const { masterLinkUp, masterLinkDownMs } = replica;
+    const hasEndedWithMaster =
+      !masterLinkUp && masterLinkDownMs >= 0 && nowMs - masterLinkDownMs >= restart.endedMs;
+    restart.wasConnected.set(replica, hasEndedWithMaster && nowMs - restart.seenMs < PROMPT_REPORT_MS);
   }
 
   #findHolders(master: MonitoredMaster): void {
@@ -156,6 +174,9 @@ export class HistoryChecks {
       (restart !== null && replicas.some((replica) => replica.link.isUp && !hasReported(replica)));
     if (first !== undefined && !hadLostData) {
       const peer = first.reference;
+      this.sentinel.log.warning(
+        `${master.name}: the server at the master's address lacks data that ${first.name} has, so it counts as failed`,
+      );
       this.sentinel.events.publishFailover({ kind: 'master-refused', master: master.reference, peer });
     }
     if (master.hasLostData !== hadLostData) this.sentinel.checkSoon(master);
@@ -164,12 +185,15 @@ export class HistoryChecks {
   #hasMore(replica: Replica): boolean {
     const { master, dataset } = replica;
     const { restart } = master.history;
-    if (restart === null || dataset === null || replica.identifiedSinceMs === null) return false;
+    if (restart === null || dataset === null || master.dataset === null || replica.identifiedSinceMs === null)
+      return false;
     const [facts, group] = [this.#factsOf(replica, dataset), groupRecordOf(master)];
     const verdict = judgeHistory(facts, group);
     // A stale copy is no better than what clients have written to the master since.
-    if (verdict.kind === 'stale' && dataset.keys.total <= (master.dataset?.keys.total ?? 0)) return false;
-    return (mayReconfigure(verdict) || verdict.kind === 'ahead') && hasMoreThan(restart, facts, group);
+    if (verdict.kind === 'stale' && dataset.keys.total <= master.dataset.keys.total) return false;
+    if (!mayReconfigure(verdict) && verdict.kind !== 'ahead') return false;
+    const wasConnected = restart.wasConnected.get(replica) === true;
+    return hasMoreThan(restart, master.dataset, { wasConnected, ...facts }, group);
   }
 
   /** @param server the one that has just reported */

@@ -9,8 +9,8 @@ import { formatHistory, parseHistory, type SavedHistory } from './saved-history.
 
 /** A write of its own comes late, so that it does not delay a vote. Any earlier write includes the change. */
 const SAVE_DELAY_MS = 1000;
-/** The number of keys is worth a write when it has grown or shrunk by this factor. */
-const KEY_COUNT_FACTOR = 4;
+/** The offset and the number of keys are worth a write when they have changed by this factor. */
+const CHANGE_FACTOR = 4;
 
 export type HistoryStoreContext = Pick<
   Sentinel,
@@ -33,9 +33,11 @@ export class HistoryStore {
     const { history, servers, suspected } = master;
     const { lineage, progress } = history;
     if (!this.sentinel.hasGuards || progress.latest === null) return;
-    const magnitude = Math.ceil(Math.log(1 + progress.latest.keys.total) / Math.log(KEY_COUNT_FACTOR));
+    const magnitudes = [progress.latest.keys.total, progress.latest.offset].map((count) =>
+      Math.ceil(Math.log(1 + count) / Math.log(CHANGE_FACTOR)),
+    );
     const records = servers.map(({ record }) => `${record?.runId} ${record?.past} ${record?.position?.id}`);
-    const signature = [lineage.latestId, suspected, magnitude, ...records].join();
+    const signature = [lineage.latestId, suspected, ...magnitudes, ...records].join();
     if (signature === history.signature) return;
     history.signature = signature;
     history.line = formatHistory(savedHistoryOf(master, progress.latest.atMs));

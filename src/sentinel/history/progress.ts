@@ -21,6 +21,10 @@ export class Progress {
     return this.samples.at(-1) ?? null;
   }
 
+  copy(): Progress {
+    return new Progress(this.lineage, [...this.samples]);
+  }
+
   /** @param windowMs the greatest lag that must be recognized */
   add(sample: Sample, windowMs: number): void {
     const { samples, latest } = this;

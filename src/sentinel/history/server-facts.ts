@@ -12,8 +12,14 @@ const CLAIM_MS = 15_000;
 
 type Server = MonitoredMaster | Replica;
 
-export function groupRecordOf({ history, downAfterMs, isDurable }: MonitoredMaster): GroupRecord {
-  return { lineage: history.lineage, progress: history.progress, downAfterMs, isDurable };
+export function groupRecordOf({ history, downAfterMs, isDurable, record }: MonitoredMaster): GroupRecord {
+  return {
+    lineage: history.lineage,
+    progress: history.progress,
+    downAfterMs,
+    isDurable,
+    masterConfigFile: record?.configFile ?? null,
+  };
 }
 
 /** @param masters all masters of the sentinel */

@@ -44,6 +44,7 @@ export interface GroupRecord {
   readonly lineage: GroupLineage;
   readonly progress: Progress;
   readonly downAfterMs: number;
+  readonly masterConfigFile: string | null;
   /** The servers themselves refuse a promotion that would lose writes. */
   readonly isDurable: boolean;
 }
@@ -141,7 +142,10 @@ function doubtAboutRestart(server: ServerFacts, group: GroupRecord, wasMaster: b
   };
   if (record !== null && record.configFile !== dataset.configFile) return unknown;
   if (dataset.ids.length === 1 && !dataset.hasStartedEmpty && resemblesGroup(server, group)) return null;
-  if (!wasMaster) return unknown;
+  // A template may list a former master, which this sentinel has never seen.
+  const isFromTemplate =
+    record === null && !dataset.hasStartedEmpty && dataset.configFile === group.masterConfigFile;
+  if (!wasMaster && !isFromTemplate) return unknown;
   // Clients write to a former master as soon as it is back.
   if (dataset.hasStartedEmpty && dataset.uptimeMs < OUTSIDERS_MS) return null;
   const isOlderCopy = knownCounts(server, group).some(

@@ -34,7 +34,7 @@ const MAX_INFO_AGE_PERIODS = 3;
 /** A master that reports another role counts as down after down-after and this many INFO periods. */
 const WRONG_ROLE_INFO_PERIODS = 2;
 /** A switchover fences the master for less than this. After that its sentinel must have failed. */
-const MAX_FENCE_MS = 8000;
+const MAX_FENCE_MS = 10_000;
 
 function hasMembers(durable: DurableReport | null): boolean {
   return durable !== null && durable.members > 1;

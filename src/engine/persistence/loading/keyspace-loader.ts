@@ -18,6 +18,7 @@ import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
 import {
+  BY_REPLICA_FIELD,
   HISTORIES_FIELD,
   KEEPS_EXPIRED_FIELD,
   MIGRATION_FIELD,
@@ -121,7 +122,7 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
     } else if (
       MOVE_FIELDS.includes(name) ||
-      [SESSIONS_FIELD, MIGRATION_FIELD, HISTORIES_FIELD].includes(name)
+      [SESSIONS_FIELD, MIGRATION_FIELD, HISTORIES_FIELD, BY_REPLICA_FIELD].includes(name)
     ) {
       this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {

@@ -78,6 +78,8 @@ export const SESSIONS_FIELD = 'sessions';
 export const MIGRATION_FIELD = 'migration';
 /** A field of Vedette: the replication histories whose writes the dataset has. */
 export const HISTORIES_FIELD = 'repl-histories';
+/** A field of Vedette: a replica has written the snapshot itself, and has not received it from its master. */
+export const BY_REPLICA_FIELD = 'saved-by-replica';
 /** A field of Vedette: a migration's next writes may need the expired keys. */
 export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 

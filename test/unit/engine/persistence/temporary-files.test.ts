@@ -92,16 +92,17 @@ describe('a server whose saves and rewrites interrupt each other', () => {
 });
 
 describe('a log that is switched on in the directory of an earlier log', () => {
-  it('gets files with new names, and deletes the earlier ones', () => {
+  it('sets the earlier files aside, because it has not loaded them', () => {
     const world = new VirtualWorld();
     LoggedServer.started(world).process.kill();
     const server = LoggedServer.started(world, { appendonly: 'no' });
     server.call('CONFIG', 'SET', 'appendonly', 'yes');
     server.settle();
     expect(server.disk.list(LOG_DIRECTORY)).toEqual([
-      'appendonly.aof.2.base.rdb',
-      'appendonly.aof.2.incr.aof',
+      'appendonly.aof.1.base.rdb',
+      'appendonly.aof.1.incr.aof',
       'appendonly.aof.manifest',
+      'appendonly.aof.unloaded-1',
     ]);
   });
 });

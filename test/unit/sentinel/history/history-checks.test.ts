@@ -178,6 +178,37 @@ describe('a master that restarts before its timeout', () => {
     expect(sizesOf(group, 'server-1', 'server-2')).toEqual([KEYS + 10, KEYS + 10]);
   });
 
+  it('with its whole AOF stays the master although a replica that was cut off has more keys', () => {
+    const group = startGroup(2, SLOW, AOF);
+    write(group, 'server-1', 'old');
+    const heal = group.virtualWorld.network.partition(['server-1'], ['server-2']);
+    group.call('server-1', 'FLUSHALL');
+    write(group, 'server-1', 'new', 10);
+    restart(group, 'server-1');
+    group.advance(500);
+    heal();
+    group.advance(80_000);
+    expect(sizesOf(group, 'server-1', 'server-2')).toEqual([10, 10]);
+  });
+
+  it.each(['no', 'yes'])(
+    'without persistence stays empty in a cold start (guards of the servers: %s)',
+    (guards) => {
+      const group = startGroup(2, {}, [`data-loss-guards ${guards}`]);
+      write(group, 'server-1', 'key');
+      // A full resynchronization leaves a snapshot with the keys at the replica.
+      group.call('server-1', 'DEBUG', 'CHANGE-REPL-ID');
+      group.call('server-1', 'CLIENT', 'KILL', 'TYPE', 'replica');
+      group.advance(90_000);
+      expect(group.processOf('server-2').disk.statusSync('dump.rdb')?.sizeBytes).toBeGreaterThan(KEYS);
+      const names = ['server-1', 'server-2', ...group.sentinelNames()];
+      for (const name of names) group.kill(name);
+      for (const name of names) group.restart(name);
+      group.advance(20_000);
+      expect(sizesOf(group, 'server-1', 'server-2')).toEqual([0, 0]);
+    },
+  );
+
   it('stays the master after FLUSHALL', () => {
     const group = startGroup(2, SLOW);
     write(group, 'server-1', 'key');
@@ -499,7 +530,7 @@ describe('SENTINEL FAILOVER', () => {
       group.pause('server-1');
       expect(failover(group)).toBe('OK');
       expect(group.masterAt('sentinel-1')).not.toBe('server-1');
-      expect(group.nowMs - fromMs).toBeLessThan(2500);
+      expect(group.nowMs - fromMs).toBeLessThan(5500);
     });
   });
 
@@ -509,7 +540,7 @@ describe('SENTINEL FAILOVER', () => {
     group.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME], () => undefined);
     group.until(() => group.service('server-1').replication.role !== null);
     group.kill('sentinel-1');
-    group.advance(20_000);
+    group.advance(22_000);
     const master = group.masterAt('sentinel-2');
     expect([group.role(master), group.call(master, 'DBSIZE')]).toEqual(['master', KEYS]);
   });

@@ -20,7 +20,7 @@ function group(): GroupRecord {
   const progress = new Progress(lineage);
   for (let ms = 0; ms <= 60_000; ms += 1000)
     progress.add({ id: 'b', offset: ms, atMs: ms, keys: keys(1000) }, 10_000);
-  return { lineage, progress, downAfterMs: 1000, isDurable: false };
+  return { lineage, progress, downAfterMs: 1000, isDurable: false, masterConfigFile: '/redis.conf' };
 }
 
 const DATASET: DatasetReport = {
@@ -31,6 +31,7 @@ const DATASET: DatasetReport = {
   ids: ['b', 'a'],
   offset: 60_000,
   forkOffset: 0,
+  ancestors: [],
   keys: keys(1000),
   hasAof: false,
   hasStartedEmpty: false,
@@ -138,6 +139,16 @@ describe('the verdict on a server', () => {
     ["a master with other keys at a replica's address", newcomer({ keys: keys(500) }), 'unknown'],
     ['a master with replicas of its own', newcomer({}, { hasOutsiders: true }), 'foreign'],
     ['a clone with replicas of its own', newcomer({ ids: ['x', 'b'] }, { hasOutsiders: true }), 'foreign'],
+    [
+      'a former master that a template lists',
+      newcomer({ hasAof: true, keys: keys(600) }, { record: null }),
+      'stale',
+    ],
+    [
+      'a server that was promoted and restarted unseen',
+      newcomer({ ids: ['y', 'x'], ancestors: [{ id: 'b', offset: 60_000 }] }),
+      'current',
+    ],
     ['a server that is loading', newcomer({ isLoading: true, keys: keys(0) }), 'pending'],
   ])('%s', (_, facts, kind) => {
     expect(judgeHistory(facts, group()).kind).toBe(kind);
@@ -152,7 +163,7 @@ describe('a replica has more than its restarted master', () => {
       loaded,
       position: record.lineage.positionOf(loaded),
       isOtherServer,
-      before: record.progress.latest!,
+      before: record.progress,
     };
   }
 
@@ -175,9 +186,29 @@ describe('a replica has more than its restarted master', () => {
       server({ offset: 100 }),
       false,
     ],
+    [
+      'with fewer keys, if the replica was cut off',
+      restart({ hasAof: true, keys: keys(900) }),
+      server({}, { link: 'up' }),
+      false,
+    ],
+    [
+      'that is empty, if the replica has loaded an old snapshot',
+      restart({ keys: keys(0) }),
+      server({ offset: 100 }, { link: 'none' }),
+      false,
+    ],
+    [
+      'that has served before the replica started',
+      restart({ ids: ['x', 'b'], forkOffset: 59_000 }),
+      server({ uptimeMs: 0 }, { link: 'none' }),
+      false,
+    ],
     ['that is another server', restart({ hasAof: true, keys: keys(5000) }, true), server({}), true],
     ['that it has copied', restart({ keys: keys(0) }), server({ ids: ['x'] }, { link: 'up' }), false],
   ])('%s', (_, master, replica, hasMore) => {
-    expect(hasMoreThan(master, replica, record)).toBe(hasMore);
+    expect(
+      hasMoreThan(master, master.loaded, { wasConnected: replica.link === 'lost', ...replica }, record),
+    ).toBe(hasMore);
   });
 });
