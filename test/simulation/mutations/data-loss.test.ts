@@ -1,4 +1,5 @@
 /** Deliberate faults in `data-loss-guards`. */
+import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
 import { LastCopyGuard } from '../../../src/replication/last-copy/last-copy-guard.js';
 import type { MasterReport } from '../../../src/replication/last-copy/master-report.js';
 import { SavedCopies } from '../../../src/replication/last-copy/saved-copies.js';
@@ -10,6 +11,7 @@ import { DECIDERS } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import {
   at,
+  clusterScenario,
   EMPTY_MASTER,
   emptyShardMasterScenario,
   isolatedMasterScenario,
@@ -60,7 +62,24 @@ function failoverWithSlowReplicas(seed: string): Plan {
   };
 }
 
+/** A shard loses its replica. Before one of the first shard's two replicas is due to migrate there, their master dies. */
+function migrationFromDeadMaster(seed: string): Plan {
+  const faults = [
+    at(1000, 40_000, { kind: 'kill', target: 'r2-1' }),
+    at(13_000, 28_000, { kind: 'kill', target: 'm1' }),
+    at(13_000, 28_000, { kind: 'kill', target: 'r1-2' }),
+  ];
+  return clusterScenario(seed, faults, { replicas: [2, 1, 1], nodeTimeoutMs: 8000, persistence: 'none' });
+}
+
 testMutations([
+  {
+    name: 'a replica migrates away from a dead master',
+    apply: () => patch(ReplicaMigration, 'mayLeave' as never, () => (() => true) as never),
+    plan: migrationFromDeadMaster,
+    timings: 8,
+    rules: ['kept-writes'],
+  },
   {
     name: 'a replica copies the dataset of a master that has come back empty',
     apply: trustMasters,
