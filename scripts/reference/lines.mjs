@@ -84,7 +84,10 @@ export const LINES = {
       'no',
       'between members of `vedette serve`: the sender has the data directory of another group',
     ],
-    OLDRELEASE: ['no', 'a member is too old to share the group; the text explains how to upgrade'],
+    OLDRELEASE: [
+      'no',
+      'a member or durable server is more than one release apart from the receiver; the text explains how to upgrade',
+    ],
     REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
     MIGRATING: [
       'no',
@@ -198,7 +201,8 @@ export const LINES = {
     durable_wait_voters: 'the voters that it waits for, each `silent`, `replaced`, `outdated` or `returning`',
     durable_wait_needs_voters: '1: only `ACCEPT-LOSS` could continue without them',
     durable_refusal: 'why the last promotion was refused',
-    durable_old_releases: 'servers that were refused because they are too old to share the group',
+    durable_old_releases:
+      'servers that were refused because they are more than one release apart from this one',
     durable_recorded_acknowledgements:
       'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
     durable_disk_slow: '1: a write of the group file takes over half a second',

@@ -2,6 +2,7 @@
 import { ClientConnection } from '../client/connection.js';
 import { ReplyError } from '../client/reply.js';
 import { isError } from '../base/platform/is-error.js';
+import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { Administrator } from './access/administrator.js';
 import { FileUsers } from './access/file-users.js';
@@ -114,6 +115,7 @@ export class Exchange {
     const wantsSlowLog =
       wantsLedger && receiver !== undefined && !settings.list.witnesses.includes(settings.self);
     return {
+      protocol: PROTOCOL_VERSION,
       groupToken: group === null ? null : users.peerToken,
       groupId: group?.id,
       passwordTokens: passwords.ownTokens,
@@ -209,6 +211,7 @@ export class Exchange {
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
       reports: [{ name: settings.self, list: settings.list }, ...peers.reports],
       hasParts: this.owner.hasParts(),
+      isRefusedRun: request.sender !== null && peers.isRefusedRun(request.sender),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
       // A listed member with the secret needs no password, whose check takes several digests.
       get hasPassword() {

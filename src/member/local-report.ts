@@ -1,5 +1,6 @@
 /** Assembles a member's report from its parts. */
 import type { Logger } from '../base/log/logger.js';
+import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
 import type { Administrator } from './access/administrator.js';
 import { machineMemoryOf } from './access/config-files.js';
 import type { Ledger } from './access/ledger.js';
@@ -44,6 +45,7 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
   const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');
   const notes = parts.notes.all;
   return {
+    protocol: PROTOCOL_VERSION,
     name: settings.self,
     id: state.id,
     runId: parts.runId,

@@ -76,7 +76,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       const group = new BareGroup();
       const { server, replication } = group.member('b').dataService!;
       const introduction = groupIntroduction(replication.group, server, 'b', false)!;
-      expect(introduction.refusal(answers.master)).toContain('too old');
+      expect(introduction.refusal(answers.master)).toContain('one release at a time');
       expect(group.call('b', 'INFO', 'replication')).toContain(`durable_old_releases:${group.address('a')}:`);
     });
     return;

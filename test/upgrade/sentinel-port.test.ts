@@ -87,7 +87,7 @@ test('a running group of 0.3.0 is refused, and keeps its data and its ids over a
   const id = group.ask('b', PORT, 'SENTINEL', 'MYID');
   group.stop('b');
   group.start('b', group.current);
-  group.until(() => group.current.notesOf('b').join().includes('runs Vedette 0.3.0 or earlier'));
+  group.until(() => group.current.notesOf('b').join().includes('runs Vedette 0.5 or earlier'));
   group.untilWritten();
   for (const host of 'bca') group.stop(host);
   for (const host of 'abc') group.start(host, group.current);

@@ -2,6 +2,7 @@
  * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
  * a replica and its master in the handshake. A reader ignores the fields that it does not know.
  */
+import { impliedVersion, PROTOCOL_VERSION } from '../protocol-version.js';
 import { readDeclaration, type Declaration } from './declaration.js';
 import {
   formatAddress,
@@ -30,8 +31,6 @@ export interface DissolvedGroup {
 }
 
 export interface GroupAnswer {
-  /** Absent for 0.2.0 and earlier. Such an answer is refused before it reaches the state machine. */
-  readonly rules?: 2;
   readonly id: MemberId;
   /** The server ignores masters of earlier terms. */
   readonly promised: Term;
@@ -103,6 +102,11 @@ export interface GroupAnswer {
   readonly visitors?: readonly MemberAddress[];
 }
 
+/** An answer with an unsupported version is refused before it reaches the state machine. */
+export interface ReceivedAnswer extends GroupAnswer {
+  readonly protocol: number;
+}
+
 export const MOST_VISITORS = 16;
 
 /** Whether the server has this id, or has had it. */
@@ -115,6 +119,9 @@ export function formatAnswer(answer: GroupAnswer): string {
   const { promised, record, local, masterAddress, dissolved } = answer;
   return JSON.stringify({
     ...fields,
+    protocol: PROTOCOL_VERSION,
+    // Version 6 refuses an answer without it.
+    rules: 2,
     promised: formatTerm(promised),
     // 0.4.0 writes this field too. Without it, a server of 0.3.0 would reject each answer and give no reason.
     formerId: answer.formerIds.at(0) ?? null,
@@ -129,7 +136,7 @@ export function formatAnswer(answer: GroupAnswer): string {
 }
 
 /** Null for any text that {@link formatAnswer} does not write. */
-export function parseAnswer(text: string): GroupAnswer | null {
+export function parseAnswer(text: string): ReceivedAnswer | null {
   const fields = parseJsonObject(text);
   if (fields === null) return null;
   const id = parseMemberId(fields.id);
@@ -142,6 +149,8 @@ export function parseAnswer(text: string): GroupAnswer | null {
   if (!isAmount(offset) || !isAmount(boundForMs)) return null;
   if (record === null && fields.record !== null) return null;
   return {
+    // The answers of 0.3.0 to 0.6.0 are alike.
+    protocol: isAmount(fields.protocol) ? fields.protocol : impliedVersion(fields.rules === 2),
     id,
     formerIds,
     inheritedIds: parseMemberIds(fields.inheritedIds),
@@ -169,7 +178,6 @@ function readPlace(offset: number, olderHistory: unknown, record: GroupRecord | 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
   const { dissolved, visitors, listed, leaseMs, priority, masterSyncedOffset, slowSaveMs } = fields;
   return {
-    rules: fields.rules === 2 ? 2 : undefined,
     leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
     priority: isAmount(priority) ? priority : undefined,
     masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,

@@ -134,7 +134,6 @@ export class VoterState {
   describe(facts: ServerFacts): Omit<GroupAnswer, 'isMaster'> {
     const { id, formerIds, promised, record } = this;
     return {
-      rules: 2,
       id,
       promised,
       isFollowing: facts.isLinkUp,

@@ -2,10 +2,11 @@
  * This server as a voter in a durable group. It stops acknowledging earlier masters, saves that promise, and only then
  * tells the candidate how much of the stream it has.
  */
+import { impliedVersion, PROTOCOL_VERSION } from '../protocol-version.js';
 import type { GroupAnswer } from './answer.js';
-import { parseAddress, parseRecord, type GroupRecord } from './group-record.js';
+import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './group-record.js';
 import type { Step } from './steps.js';
-import { compareTerms, NO_TERM, parseTerm, type Term } from './term.js';
+import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
 import type { VoterState } from './voter-state.js';
 
 export interface VoteRequest {
@@ -17,19 +18,25 @@ export interface VoteRequest {
   readonly syncedOffset?: number;
   /** The port of any other server that asks. */
   readonly port: number | null;
-  /** The server that asks runs 0.2.0 or earlier, and gets no vote. */
-  readonly isOlder: boolean;
 }
 
-/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record [SYNCED offset] | PORT port]]`. Null for an invalid term. */
-export function parseVoteRequest([text, , rules, option, value = '', detail, offset = '']: readonly (
+/** The words after REPLCONF PREPARE: `term PROTOCOL version [LEADING record [SYNCED offset] | PORT port]`. */
+export function formatVoteRequest({ term, leading, syncedOffset, port }: VoteRequest): string[] {
+  const synced = syncedOffset === undefined ? [] : ['SYNCED', String(syncedOffset)];
+  const sender = leading === null ? ['PORT', String(port)] : ['LEADING', formatRecord(leading), ...synced];
+  return [formatTerm(term), 'PROTOCOL', String(PROTOCOL_VERSION), ...sender];
+}
+
+/** Null for an invalid term. 0.3.0 to 0.6.0 send `RULES 2` in place of the version, and ignore both words. */
+export function parseVoteRequest([text, label, version, option, value = '', detail, offset = '']: readonly (
   string | undefined
-)[]): VoteRequest | null {
+)[]): (VoteRequest & { readonly protocol: number }) | null {
   const term = parseTerm(text);
   const leading = option === 'LEADING' ? parseRecord(value) : null;
   const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
   const syncedOffset = detail === 'SYNCED' && /^\d{1,16}$/.test(offset) ? Number(offset) : undefined;
-  return term && { term, leading, syncedOffset, port, isOlder: rules === undefined };
+  const protocol = label === 'PROTOCOL' ? Number(version) || 0 : impliedVersion(label === 'RULES');
+  return term && { term, leading, syncedOffset, port, protocol };
 }
 
 export class Voter {

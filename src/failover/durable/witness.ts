@@ -48,7 +48,6 @@ export function witnessAfter(
 /** A witness has no link to the master, so it agrees with each replica that has lost it. */
 export function witnessAnswer({ id, promised, record }: PersistentState): GroupAnswer {
   return {
-    rules: 2,
     id,
     formerIds: [],
     inheritedIds: [],

@@ -2,7 +2,6 @@
  * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
  */
 import { dirname, join } from 'node:path';
-import { OLD_RELEASE } from '../../base/config/version.js';
 import { formatAnswer } from '../../failover/durable/answer.js';
 import { DiskPace } from '../../failover/durable/disk-pace.js';
 import {
@@ -16,6 +15,7 @@ import type { PersistentState } from '../../failover/durable/persistent-state.js
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
 import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
+import { versionRefusal } from '../../failover/protocol-version.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
 import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
@@ -97,7 +97,8 @@ export class Witness {
     };
     const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
-    if (request.isOlder) return finish(`-ERR The candidate ${OLD_RELEASE}`);
+    const unsupported = versionRefusal(request.protocol);
+    if (unsupported !== null) return finish(`-OLDRELEASE The candidate ${unsupported}`);
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
     if (request.leading !== null && request.leading.master === next.record?.master)
       this.masterConnection = caller;

@@ -24,6 +24,8 @@ export type ContactState =
       readonly reason: string;
       /** The member with another name that answers there. */
       readonly found?: Report;
+      /** For `old-release`: the run whose report has shown that. */
+      readonly runId?: string;
     };
 
 export type Contacts = ReadonlyMap<MemberName, Contact>;

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { quarantinedCallShape } from '../../instance/administration/protocol.js';
 import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait.js';
+import { impliedVersion } from '../../failover/protocol-version.js';
 import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
@@ -268,6 +269,8 @@ export const serverReportShape = v.object({
 export type ServerReport = Shaped<typeof serverReportShape>;
 
 export const reportShape = v.object({
+  /** Read it with {@link protocolOf}. */
+  protocol: v.optional(count),
   name: memberName,
   /** Stays as long as the member's directory. */
   id: hex,
@@ -286,7 +289,6 @@ export const reportShape = v.object({
   /** The text of `--machine`. */
   machine: v.optional(v.string()),
   shardLabel: v.string(),
-  /** Absent in 0.5.0. */
   memory: v.optional(machineMemoryShape),
   group: v.nullable(groupShape),
   /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
@@ -311,7 +313,7 @@ export const reportShape = v.object({
   access: v.optional(accessShape),
   /** The directives that have a value for the whole group. */
   changedSettings: v.optional(v.array(v.string())),
-  /** Always true from 0.4.0 on, whose dashboard and backup wait for it. */
+  /** Always true. Version 6 refuses a member without it. */
   hasObserverUser: flag,
   /** Only with `--backup`. */
   backup: v.optional(backupShape),
@@ -320,6 +322,10 @@ export const reportShape = v.object({
   layoutVote: v.optional(layoutVoteShape),
 });
 export type Report = Shaped<typeof reportShape>;
+
+export function protocolOf({ protocol, memory }: Report): number {
+  return protocol ?? impliedVersion(memory !== undefined);
+}
 
 /** The member's server of this shard. Without `--shards` a member has one server, and a shard has no id. */
 export function serverIn(report: Report | undefined, shard?: ShardId): ServerReport | undefined {

@@ -1,5 +1,5 @@
 /** Decides what the sender of a request may get from a member. Pure. */
-import { OLD_RELEASE } from '../../base/config/version.js';
+import { impliedVersion, versionRefusal } from '../../failover/protocol-version.js';
 import type { Keyring } from '../model/keyring.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
@@ -14,6 +14,8 @@ export interface EntryFacts {
   /** This member, and the others that it hears from. */
   readonly reports: readonly Pick<Report, 'name' | 'list'>[];
   readonly hasParts: boolean;
+  /** The sender's own report has shown an unsupported version. The requests of 0.5.0 and 0.6.0 are alike. */
+  readonly isRefusedRun: boolean;
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
@@ -32,8 +34,12 @@ export type Entry = Grant | { readonly refusal: string };
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;
   // Tools and proxies name no sender, and all their releases are served.
-  if (request.sender !== null && request.position === undefined)
-    return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
+  if (request.sender !== null) {
+    const version =
+      request.protocol ?? impliedVersion(request.subscribes !== undefined && !facts.isRefusedRun);
+    const unsupported = versionRefusal(version);
+    if (unsupported !== null) return { refusal: `OLDRELEASE ${request.sender.name} ${unsupported}` };
+  }
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
     if (!facts.hasPassword)

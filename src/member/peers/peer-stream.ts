@@ -1,14 +1,14 @@
 /** The subscriber's end of the stream from one member (protocol.ts). It has one command in flight at a time. */
-import { OLD_RELEASE } from '../../base/config/version.js';
 import { isError } from '../../base/platform/is-error.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { ClientConnection, type AnswerCallback, type ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { versionRefusal } from '../../failover/protocol-version.js';
 import type { Contact, ContactState } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import { protocolOf, type Report } from '../model/report.js';
 import {
   CLOCK_SAMPLE_LIMIT_MS,
   HEARTBEAT_MS,
@@ -260,14 +260,17 @@ export class PeerStream {
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it resolves to the member ${report.name}`, found: report };
-      if (report.hasObserverUser !== true && this.owner.request(this.name).sender !== null)
-        return { kind: 'old-release', reason: `it ${OLD_RELEASE}` };
+      const unsupported = versionRefusal(protocolOf(report));
+      if (unsupported !== null && this.owner.request(this.name).sender !== null)
+        return { kind: 'old-release', reason: `it ${unsupported}`, runId: report.runId };
       const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
       return { kind: 'answered', report: kept, secret, keyring, grantsTurn, routing };
     }
     const code = answer instanceof ReplyError ? answer.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };
     if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };
+    if (code === 'OLDRELEASE')
+      return { kind: 'old-release', reason: answer.message.replace(/^\w+ /, 'it answers that ') };
     if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
     return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };
   }

@@ -104,6 +104,11 @@ export class Peers {
     check();
   }
 
+  isRefusedRun({ name, stamp }: NonNullable<PeerRequest['sender']>): boolean {
+    const contact = this.streams.get(name)?.contact;
+    return contact?.kind === 'old-release' && contact.runId !== undefined && stamp.startsWith(contact.runId);
+  }
+
   onVisit({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
     this.streams.get(name)?.onVisit(stamp);
   }

@@ -8,7 +8,7 @@
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
  * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
- * - `OLDRELEASE`: the sender is a member of 0.3.0 or earlier.
+ * - `OLDRELEASE`: the sender is a member with an unsupported protocol version (failover/protocol-version.ts).
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
@@ -66,6 +66,8 @@ export interface FileLogins {
 }
 
 export interface PeerRequest {
+  /** From members. The answer has the receiver's version in its report. */
+  readonly protocol?: number;
   /** Null before the sender has joined a group. */
   readonly groupToken: string | null;
   /** Copies that have become a separate group have another secret, but the same id. */
@@ -138,6 +140,7 @@ const waitsShape: Shape<ProxyWaits> = v.object({
 });
 
 export const requestShape: Shape<PeerRequest> = v.object({
+  protocol: v.optional(count),
   groupToken: v.nullable(hex),
   groupId: v.optional(hex),
   passwordTokens: v.array(hex),
@@ -164,7 +167,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
 /** An answer as it is sent. */
 export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: SentReport | number };
 
-const answerShape: Shape<SentAnswer> = v.object({
+export const answerShape: Shape<SentAnswer> = v.object({
   report: v.union([count, sentReportShape]),
   stamp: v.string(),
   streams: v.optional(v.boolean()),

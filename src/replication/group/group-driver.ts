@@ -104,13 +104,12 @@ export class GroupDriver {
       case 'ask': {
         const { poll, address, term, leading } = action;
         return this.links.ask(address, term, leading, (result, peerHost) => {
-          const isOld = typeof result !== 'string' && result.rules === undefined;
-          if (isOld) this.oldReleases.note(address);
+          const isRefused = typeof result !== 'string' && this.oldReleases.check(address, result) !== null;
           this.sendInNewTurn({
             kind: 'answered',
             poll,
             address,
-            result: isOld ? 'refused' : result,
+            result: isRefused ? 'refused' : result,
             peerHost,
           });
         });

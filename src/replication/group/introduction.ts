@@ -1,11 +1,11 @@
 /** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
 import { replicationPort } from '../../base/config/client-port.js';
-import { OLD_RELEASE } from '../../base/config/version.js';
 import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
 import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
 import { parseRecord } from '../../failover/durable/group-record.js';
 import { parseVoteRequest } from '../../failover/durable/voter.js';
+import { versionRefusal } from '../../failover/protocol-version.js';
 import { LOADING } from '../../engine/persistence/loading.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { LateReply } from '../../engine/server/clients/late-reply.js';
@@ -34,10 +34,8 @@ export function groupIntroduction(
     text: formatAnswer({ ...group.answer, local, masterAddress: replicaof ?? undefined, listed }),
     refusal: (reply) => {
       const master = reply === null ? null : parseAnswer(reply);
-      if (master !== null && master.rules === undefined) {
-        if (replicaof !== null) group.oldReleases.note(replicaof);
-        return 'its release is too old';
-      }
+      const unsupported = master && group.oldReleases.check(replicaof, master);
+      if (unsupported !== null) return `it ${unsupported}`;
       if (isHandingOver) {
         if (master !== null) group.onSuccessorIntroduced(master);
         return null;
@@ -65,10 +63,10 @@ export function introduceMember(
     return;
   }
   const address = { host: options.addressOn(connection), port: options.listeningPort };
-  if (group.isEnabled && replica.rules === undefined) {
-    group.oldReleases.note(address);
-    // Those releases log the text of this error alone. After any other they take this server for a plain master.
-    reply.error(`LOADING Refused: the replica ${OLD_RELEASE}.`);
+  const unsupported = group.isEnabled ? group.oldReleases.check(address, replica) : null;
+  if (unsupported !== null) {
+    // The earliest releases log the text of this error alone. After any other they take this server for a plain master.
+    reply.error(`LOADING Refused: the replica ${unsupported}.`);
     return;
   }
   options.introduction = replica;
@@ -94,7 +92,8 @@ export function answerCandidate(group: DurableGroup, client: Client, words: read
   if (request === null) return reply.error('ERR Invalid term');
   if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
   if (!group.hasStarted) return reply.error(LOADING);
-  if (request.isOlder) return reply.error(`ERR The candidate ${OLD_RELEASE}`);
+  const unsupported = versionRefusal(request.protocol);
+  if (unsupported !== null) return reply.error(`OLDRELEASE The candidate ${unsupported}`);
   const late = new LateReply(client);
   group.requestVote(request, client.connection?.remoteAddress ?? '', (answer) =>
     late.give(() => {

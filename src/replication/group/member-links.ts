@@ -2,23 +2,19 @@
 import type { CommandLink } from '../../client/command-link.js';
 import { GIVE_UP_MS } from '../../failover/durable/times.js';
 import { announcedReplicationPort } from '../announced-port.js';
-import { parseAnswer } from '../../failover/durable/answer.js';
-import {
-  formatAddress,
-  formatRecord,
-  type GroupRecord,
-  type MemberAddress,
-} from '../../failover/durable/group-record.js';
+import { parseAnswer, type ReceivedAnswer } from '../../failover/durable/answer.js';
+import { formatAddress, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
 import { storedTerm } from '../../failover/durable/history.js';
 import { onlyCopyOf } from '../../failover/durable/quorum.js';
 import type { AskResult } from '../../failover/durable/steps.js';
-import { formatTerm, type Term } from '../../failover/durable/term.js';
+import type { Term } from '../../failover/durable/term.js';
+import { formatVoteRequest } from '../../failover/durable/voter.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 import { openPeerLink } from '../peer-link.js';
 
-type AnswerCallback = (result: AskResult, peerHost?: string) => void;
+type AnswerCallback = (result: ReceivedAnswer | Extract<AskResult, string>, peerHost?: string) => void;
 
 interface MemberLink {
   readonly link: CommandLink;
@@ -39,13 +35,16 @@ export class MemberLinks {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
     const port = announcedReplicationPort(this.server.config.values);
-    const sender = leading === null ? ['PORT', String(port)] : this.wordsOfMaster(leading);
-    link.send(['REPLCONF', 'PREPARE', formatTerm(term), 'RULES', '2', ...sender], (reply) => {
-      waiting.shift()?.(
-        (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
-        link.remoteAddress,
-      );
-    });
+    const syncedOffset = leading === null ? undefined : this.syncedOffsetIn(leading);
+    link.send(
+      ['REPLCONF', 'PREPARE', ...formatVoteRequest({ term, leading, syncedOffset, port })],
+      (reply) => {
+        waiting.shift()?.(
+          (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
+          link.remoteAddress,
+        );
+      },
+    );
   }
 
   /**
@@ -65,10 +64,9 @@ export class MemberLinks {
     for (const name of this.links.keys()) this.drop(name);
   }
 
-  private wordsOfMaster(record: GroupRecord): string[] {
+  private syncedOffsetIn(record: GroupRecord): number | undefined {
     const mark = onlyCopyOf(record) === null ? null : this.aof?.syncedMark;
-    const synced = mark?.term === storedTerm(record) ? ['SYNCED', String(mark.offset)] : [];
-    return ['LEADING', formatRecord(record), ...synced];
+    return mark?.term === storedTerm(record) ? mark.offset : undefined;
   }
 
   private lose(name: string): void {

@@ -1,10 +1,7 @@
-/**
- * The durable servers that this one refuses because of their release. The log and INFO name them.
- *
- * They get the reason as `LOADING`, the only error that they log.
- */
-import { OLD_RELEASE } from '../../base/config/version.js';
+/** The durable servers that this one refuses because of their protocol version. The log and INFO name them. */
+import type { ReceivedAnswer } from '../../failover/durable/answer.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import { versionRefusal } from '../../failover/protocol-version.js';
 import type { Server } from '../../engine/server/server.js';
 import { RecentAddresses } from './recent-addresses.js';
 
@@ -17,10 +14,14 @@ export class OldReleases {
     return this.#recent.addresses(this.server.platform.clock.monotonicMs());
   }
 
-  note(address: MemberAddress): void {
+  /** Returns the reason against this server, or null. */
+  check(address: MemberAddress | null, { protocol }: ReceivedAnswer): string | null {
+    const refusal = versionRefusal(protocol);
+    if (refusal === null || address === null) return refusal;
     const { log, platform } = this.server;
     const name = formatAddress(address);
-    if (!this.addresses.includes(name)) log.warning(`The server ${name} ${OLD_RELEASE}.`);
+    if (!this.addresses.includes(name)) log.warning(`The server ${name} ${refusal}.`);
     this.#recent.note(address, platform.clock.monotonicMs());
+    return refusal;
   }
 }

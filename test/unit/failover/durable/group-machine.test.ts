@@ -22,7 +22,7 @@ describe('a replica with its own timer', () => {
     replica.nowMs += 1000;
     replica.send({ kind: 'look' });
     const master = answerOf(0, replica.record);
-    replica.answer('master', { ...master, rules: 2, isMaster: true, hasLostMaster: true, priority: 0 });
+    replica.answer('master', { ...master, isMaster: true, hasLostMaster: true, priority: 0 });
     // The third member is silent, so the poll lasts.
     replica.nowMs += 500;
     replica.send({ kind: 'look' }, isLinkUp ? { isLinkUp, masterSilentMs: 0 } : {});

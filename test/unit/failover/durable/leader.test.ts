@@ -74,7 +74,7 @@ class Master {
     const { offset } = this.facts;
     const replicas = [...this.links].map(([number, changes]) => ({
       link: number,
-      introduction: { ...answerOf(number, null), rules: 2 as const },
+      introduction: { ...answerOf(number, null) },
       hasCheckedMaster: true,
       address: addressOf(number),
       isOnline: true,
@@ -153,7 +153,7 @@ describe('a higher setting is not recorded', () => {
 });
 
 describe('a replica that returns under a new id', () => {
-  const introduction = { ...answerOf(7, null), rules: 2 as const, formerIds: [memberId(1)] };
+  const introduction = { ...answerOf(7, null), formerIds: [memberId(1)] };
 
   it('does not count twice while the link of its former process seems to be up', () => {
     const master = new Master(3).link(1, 2);

@@ -158,7 +158,7 @@ describe('A durable group', () => {
     const group = new Group(['a', 'b', 'c']);
     const replica = group.service('c').replication.group;
     const term = termAfter(replica.memberId, [replica.promised]);
-    replica.requestVote({ term, leading: null, port: null, isOlder: false }, '', () => undefined);
+    replica.requestVote({ term, leading: null, port: null }, '', () => undefined);
     group.untilHolds(() => group.info('a').durable_term !== '1');
     group.untilUp('c');
     expect(group.info('a').durable_state).toBe('leading');

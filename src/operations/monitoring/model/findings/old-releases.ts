@@ -1,5 +1,5 @@
 /** Reports the servers that a durable group refuses because of their release. */
-import { OLD_RELEASE } from '../../../../base/config/version.js';
+import { UPGRADE_STEP } from '../../../../failover/protocol-version.js';
 import { allServers, type Rule } from './rule.js';
 
 export const oldReleases: Rule = function* ({ topology }) {
@@ -10,9 +10,9 @@ export const oldReleases: Rule = function* ({ topology }) {
   yield {
     code: 'broken-replication',
     severity: 'at-risk',
-    title: 'A durable server runs a release that is too old',
+    title: 'A durable server runs an incompatible release',
     members: [...new Set(refused)],
-    reason: `It ${OLD_RELEASE}.`,
+    reason: `It is more than one release apart from a server that refuses it. ${UPGRADE_STEP}.`,
     commands: [],
   };
 };
