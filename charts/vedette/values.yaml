@@ -22,6 +22,9 @@ nodeProxies:
   tolerations: [{ operator: Exists }]
 # At least 1 for `sharded`, and 3 for `cluster`. A change restarts no pod.
 shards: 3
+# With `sharded` and `cluster`: whether the proxies split commands whose keys are in several slots, which is not atomic.
+# null: all but MSET, which gets CROSSSLOT. true: MSET too. false: none.
+splitCommands: null
 
 image:
   # The image that you have built from the Dockerfile, without its tag.

@@ -5,6 +5,7 @@
  * The master sends the replica the message with which a replica begins a manual failover. The replica then begins one
  * (manual-failover.ts). Stock servers ignore that message, so a stock replica gets the command CLUSTER FAILOVER.
  */
+import { GREATEST_HANDICAP } from '../base/config/directives/replication.js';
 import type { CommandLink } from '../client/command-link.js';
 import { ReplyError } from '../client/reply.js';
 import type { HandOverWay } from '../replication/hand-over/shutdown-hand-over.js';
@@ -195,6 +196,8 @@ export class HandOver implements HandOverWay {
     const members = group.record?.members ?? [];
     let best: KnownNode | null = null;
     let bestOffset = -1;
+    // The successor catches up before it takes over, so its offset only decides how long that takes.
+    const isLastResort = ({ handicap }: KnownNode): boolean => handicap === GREATEST_HANDICAP;
     for (const node of context.view.myself.replicas) {
       const sessions = this.sessionsOf(node);
       if (asked.has(node) || !node.isUsable || node.neverFailsOver || sessions.length === 0) continue;
@@ -202,9 +205,13 @@ export class HandOver implements HandOverWay {
       const mayLead = ({ isOnline, memberId }: ReplicaSession): boolean =>
         isOnline && (!group.isEnabled || members.some(({ id }) => id === memberId));
       const offset = sessions.reduce((least, { ackOffset }) => Math.min(least, ackOffset), Infinity);
-      const isBetter: boolean =
-        offset > bestOffset || (offset === bestOffset && node.handicap < (best?.handicap ?? 0));
-      if (!sessions.every(mayLead) || !isBetter) continue;
+      const order: number =
+        best === null
+          ? offset - bestOffset
+          : Number(isLastResort(best)) - Number(isLastResort(node)) ||
+            offset - bestOffset ||
+            best.handicap - node.handicap;
+      if (!sessions.every(mayLead) || order <= 0) continue;
       best = node;
       bestOffset = offset;
     }

@@ -75,6 +75,8 @@ export const STUCK_MASTER_TIMEOUT_MS = 15_000;
 export const HARMFUL_DELAYS_MS = { cpu: 20, disk: 300, distance: 20, link: 2, clock: 1000 } as const;
 /** A master hands over when a replica has been clearly better for this time. It is longer than the window of each measurement. */
 export const WEAK_MASTER_MS = 30_000;
+/** A master whose data differ from those of the majority switches over after this time, in which `vedette verify` fetches the report. */
+export const OUTVOTED_MASTER_MS = 500;
 /** A weakness is reported when the measurements of the other members have had time to arrive. */
 export const WEAKNESS_NOTE_DELAY_MS = PROPAGATION_MS;
 /** A former master that stops within this time has switched over for its shutdown, and not for an operator. */

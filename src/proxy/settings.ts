@@ -12,7 +12,7 @@ export interface ProxyBasics {
   readonly name?: string;
   /** For a cluster, in the place of `sentinels` and `name`: at least one node. The others are discovered. */
   readonly cluster?: readonly HostAndPort[];
-  /** For a cluster: whether MGET, MSET, DEL and their like may have keys in several slots. Default: true. */
+  /** For a cluster: whether MGET, MSET, DEL and their like may have keys in several slots. Default: all but MSET may. */
   readonly splitCommands?: boolean;
   /** The login of the proxy's own connections to the servers. Clients log in by themselves. */
   readonly masterUsername?: string;
@@ -78,7 +78,6 @@ export const LEAST_REPLICA_LAG_MS = 40;
 export const DEFAULTS = {
   sentinels: [] as readonly HostAndPort[],
   name: '',
-  splitCommands: true as boolean,
   host: '127.0.0.1',
   port: 0,
   maxReplicaLagMs: 2000,

@@ -65,6 +65,9 @@ export interface ReplicationParts {
   readonly onRoleChange?: (role: 'master' | 'replica') => void;
 }
 
+/** The greatest number that Redis's sentinels can read. */
+const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
+
 export class Replication {
   /** Called for every event of a replica's dataset. */
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
@@ -236,9 +239,13 @@ export class Replication {
     return this.ownRole.datasetDefect;
   }
 
-  /** `replica-priority`, or 0 with a defect. No sentinel promotes a replica with priority 0, those of Redis included. */
+  /**
+   * `replica-priority`, or 0 with a defect. No sentinel promotes a replica with priority 0, those of Redis included.
+   * A replica whose data differ from those of the majority comes after all others.
+   */
   get priority(): number {
-    return this.datasetDefect === null ? this.server.config.values['replica-priority'] : 0;
+    const priority = this.datasetDefect === null ? this.server.config.values['replica-priority'] : 0;
+    return priority > 0 && this.consistency.isOutvoted ? LAST_RESORT_PRIORITY : priority;
   }
 
   /** During a switchover the offset must not change, because the new master has to reach it. */
@@ -349,6 +356,7 @@ export class Replication {
       link: () => this.role?.link ?? null,
       offset: () => this.processedOffset,
       acknowledgedOffset: () => this.acknowledged.reachedOffset,
+      isOutvoted: () => this.consistency.isOutvoted,
       // After a restart the history tells exactly what a lost dataset has left, and no other copy may have as much.
       priority: () =>
         this.datasetDefect === null || (this.datasetDefect === 'lost' && !this.group.isDiscarded)

@@ -281,6 +281,16 @@ describe('the chart', () => {
     expect(open).toEqual({ ...usual, VEDETTE_CLIENTS_WITHOUT_PASSWORD: 'yes' });
   });
 
+  test('splits MSET at members and proxies only on request', () => {
+    const settings = [{}, { splitCommands: true }, { splitCommands: false }].map((values) => {
+      const objects = render({ mode: 'cluster', ...values });
+      return ['StatefulSet', 'Deployment'].map(
+        (kind) => variablesOf(podsIn(ofKind(objects, kind))[0]).VEDETTE_SPLIT_COMMANDS,
+      );
+    });
+    expect(settings).toEqual([undefined, 'yes', 'no'].map((value) => [value, value]));
+  });
+
   test('opens discovery only on request', () => {
     const settings = [{}, { discoveryWithoutPassword: true }].map(
       (values) =>

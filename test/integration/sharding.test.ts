@@ -87,7 +87,7 @@ test('up serve runs shards on one machine', LIMIT, async () => {
   const [members, port] = [await newMembers(), await freeMemberPort(4, 2)];
   members.environment = {};
   const cli = join(import.meta.dirname, '../../bin/vedette-cli');
-  const script = `${cli} -p ${port} MSET a 1 b 2 && ${cli} -p ${port + 10_001} CLUSTER INFO`;
+  const script = `${cli} -p ${port} SET a 1 && ${cli} -p ${port + 10_001} CLUSTER INFO`;
   const output = await run(members, ...wordsOf('up'), '--port', String(port + 1), '--exec', script);
   expect(output).toMatch(/^OK\n.*cluster_size:2/s);
 });

@@ -33,7 +33,11 @@ test(
         ],
       },
     ]);
-    expect((await members.run('status', master)).output).toMatch(/^AT RISK.*Consistency:.*group resync/s);
+    // The member that differs gives up the master's role.
+    await expect.poll(() => client.get('café'), { timeout: 60_000 }).toBe('1000');
+    await expect
+      .poll(async () => (await members.run('status', master)).output, { timeout: 60_000 })
+      .toMatch(/^AT RISK.*Consistency:.*group resync/s);
     const metrics = await fetch(`http://${members.hostOf(2)}:${members.port + 2000}/metrics`, {
       headers: { authorization: `Basic ${btoa('prometheus:secret')}` },
     });
@@ -42,7 +46,7 @@ test(
     const repair = await members.run('group', 'resync', master);
     expect([repair.status, repair.output]).toEqual([
       0,
-      expect.stringMatching(/Switching over.*\nCONSISTENT/s),
+      expect.stringMatching(/is copying the data.*\nCONSISTENT/s),
     ]);
     expect(await client.get('café')).toBe('1000');
     expect((await members.run('status', master)).output).toContain('found no difference');

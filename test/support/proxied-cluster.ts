@@ -128,7 +128,8 @@ export class ProxiedCluster {
     const cluster = [{ host: world.address('m1'), port: PORT }];
     const proxy = new Proxy(
       platform,
-      { cluster, host: '0.0.0.0', port: 6380, protectedMode: false, ...settings },
+      // Many tests fill the shards with one MSET.
+      { cluster, host: '0.0.0.0', port: 6380, protectedMode: false, splitCommands: true, ...settings },
       log,
     );
     proxy.start(() => undefined);

@@ -69,6 +69,9 @@ securityContext:
 {{- with $root.Values.busyTimeoutSeconds -}}
 {{- $_ := set $texts "VEDETTE_BUSY_TIMEOUT" (printf "%ds" (int .)) -}}
 {{- end -}}
+{{- if kindIs "bool" $root.Values.splitCommands -}}
+{{- $_ := set $texts "VEDETTE_SPLIT_COMMANDS" (ternary "yes" "no" $root.Values.splitCommands) -}}
+{{- end -}}
 {{- $sources := last . -}}
 {{- range $name, $value := merge $texts $root.Values.env -}}
 {{- $_ := set $sources $name (dict "value" (kindIs "string" $value | ternary $value (toJson $value))) -}}

@@ -20,6 +20,7 @@ import {
   portNumber,
   SENTINEL_PORT,
   SERVER_PORT,
+  splitCommandsOption,
 } from './option-values.js';
 import { onAskedToEnd } from './signals.js';
 import { addSiteOptions, listenAs, type SiteFlags } from './site-flags.js';
@@ -31,7 +32,7 @@ interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
   readonly metricsPort?: number;
   readonly sentinel?: readonly HostAndPort[];
   readonly cluster?: readonly HostAndPort[];
-  readonly splitCommands: 'yes' | 'no';
+  readonly splitCommands?: 'yes' | 'no';
   readonly name: string;
   readonly bind: string;
   readonly port: number;
@@ -58,15 +59,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
         .argParser(addressesWithPort(SERVER_PORT))
         .conflicts(['sentinel', 'name', 'replicaPort', 'maxReplicaLag']),
     )
-    .addOption(
-      new Option(
-        '--split-commands <yes|no>',
-        'in a cluster, split MGET, MSET, DEL and similar commands by slot',
-      )
-        .choices(['yes', 'no'])
-        .default('yes')
-        .conflicts('sentinel'),
-    )
+    .addOption(splitCommandsOption().conflicts('sentinel'))
     .option('--name <name>', "the master's name", 'mymaster')
     .option('--bind <address>', 'the address to listen on', DEFAULTS.host)
     .option('--port <port>', 'the port that reaches the master', portNumber, PROXY_PORT)
@@ -169,7 +162,7 @@ function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Comman
     name: flags.name,
     cluster: flags.cluster,
     usesHostNames: flags.tls === true,
-    splitCommands: flags.splitCommands === 'yes',
+    splitCommands: flags.splitCommands && flags.splitCommands === 'yes',
     host: flags.bind,
     port: flags.port,
     replicaPort: flags.replicaPort,

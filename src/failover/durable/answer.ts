@@ -52,6 +52,8 @@ export interface GroupAnswer {
   readonly isInPreferredZone?: boolean;
   /** `durable-handicap`, unless it is 0. */
   readonly handicap?: number;
+  /** A consistency check has found that its data differ from those of the majority. It leads only as a last resort. */
+  readonly isOutvoted?: boolean;
   /** All ids that the server has given up, the latest first. */
   readonly formerIds: readonly MemberId[];
   /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
@@ -184,6 +186,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     slowSaveMs: isAmount(slowSaveMs) ? slowSaveMs : undefined,
     isInPreferredZone: fields.isInPreferredZone === true || undefined,
     handicap: isAmount(fields.handicap) ? fields.handicap : undefined,
+    isOutvoted: fields.isOutvoted === true || undefined,
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

@@ -8,7 +8,7 @@ import type { GroupRecord } from './group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
 import type { AddressedAnswer } from './poll.js';
 import type { Step } from './steps.js';
-import { DEFERRAL_MS } from './times.js';
+import { DEFERRAL_MS, SKEW_MS } from './times.js';
 import type { VoterState } from './voter-state.js';
 
 export class CatchUp {
@@ -40,7 +40,9 @@ export class CatchUp {
       this.#seen = { history, sinceMs: nowMs };
       return;
     }
-    if (nowMs - this.#seen.sinceMs < DEFERRAL_MS) return;
+    // An outvoted replica waits for this one, and campaigns itself after that time.
+    const isAwaited = answer.isOutvoted === true && facts.isOutvoted !== true;
+    if (nowMs - this.#seen.sinceMs < (isAwaited ? SKEW_MS : DEFERRAL_MS)) return;
     if (facts.master === null) return policy.followLongerReplica(step, ahead);
     this.#seen = { history, sinceMs: nowMs };
     this.#ordered = { record, wasWhole: this.member.isWhole, wasRestored: this.member.isRestored };

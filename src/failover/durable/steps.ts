@@ -132,6 +132,7 @@ export interface ServerFacts {
   readonly priority: number;
   readonly isInPreferredZone?: boolean;
   readonly handicap?: number;
+  readonly isOutvoted?: boolean;
   readonly boundForMs: number;
   readonly hasLostMaster: boolean;
 }

@@ -144,6 +144,7 @@ export class VoterState {
       priority: facts.priority,
       isInPreferredZone: facts.isInPreferredZone || undefined,
       handicap: facts.handicap || undefined,
+      isOutvoted: facts.isOutvoted || undefined,
       declaration: facts.declaration,
       formerIds,
       inheritedIds: this.#inheritedIds,

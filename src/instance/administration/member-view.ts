@@ -126,6 +126,7 @@ export class MemberView {
     return {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
       never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
+      is_outvoted: this.replication.consistency.isOutvoted,
       leads_by_order: this.replication.group.wasOrdered,
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       aof_rewrite_waiting: this.isRewriteWaiting,
@@ -167,6 +168,7 @@ export class MemberView {
       role?.progress === null,
       replicas.count,
       priority,
+      this.replication.consistency.isOutvoted,
       group.hasStarted,
       this.configChanges,
       this.server.datasetClock.correctionMs,

@@ -62,6 +62,14 @@ export function decideHandOver(
   return null;
 }
 
+/** The best of these replicas for a master whose data differ from those of the majority. No preference keeps that master. */
+export function successorOfOutvoted(replicas: readonly Copy[]): MemberName | undefined {
+  return replicas
+    .filter(({ priority }) => priority !== 0)
+    .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b))
+    .at(0)?.name;
+}
+
 /** The replicas that should replace a master for its links, the best one first. As in an election, no preference keeps that master. */
 export function rankSuccessors(master: MemberName, copies: readonly Copy[], links: Links): MemberName[] {
   if (links.inboundDelayMs(master) === 0) return [];
@@ -71,8 +79,9 @@ export function rankSuccessors(master: MemberName, copies: readonly Copy[], link
     .map(({ name }) => name);
 }
 
-/** Whether this member's links or its clock speak against making it the master without need. */
+/** Whether this member's priority, links or clock speak against making it the master without need. */
 export function isFaulty({ own, links }: LocalView): boolean {
+  if (own.fitness?.priority === 0) return true;
   return links.isSuspect(own.name) || (own.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock;
 }
 

@@ -1,4 +1,4 @@
-/** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and replaces a weak master. */
+/** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and replaces a weak or outvoted master. */
 import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
@@ -6,6 +6,7 @@ import {
   decideHandOver,
   handicapOf,
   isWorthNote,
+  successorOfOutvoted,
   weaknessesOf,
   weaknessNote,
   type Copy,
@@ -18,6 +19,7 @@ import { memberOfServer, serverAddress, type MemberName } from '../model/member-
 import { NO_EVICTION } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
+import { hasReached } from '../model/schedule.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { decideFloor, exceedsOwnLimit, floorNote, memoryNote, shortageOn } from '../decisions/capacity.js';
 import type { Leader } from '../decisions/shard-view.js';
@@ -26,6 +28,7 @@ import { connectAs, type PortContext } from '../sentinel-port/context.js';
 import {
   COMMAND_TIMEOUT_MS,
   LOAD_CYCLE_MS,
+  OUTVOTED_MASTER_MS,
   PREDECESSOR_STOP_MS,
   WEAK_MASTER_MS,
   WEAKNESS_NOTE_DELAY_MS,
@@ -45,7 +48,7 @@ export class FitnessController {
   private readonly takeover: TakeoverController;
   private linkDelayMs = 0;
   private readonly conditions: ConditionTimer<
-    Weakness | MemberName | 'leading' | 'outclassed' | 'sound master'
+    Weakness | MemberName | 'leading' | 'outclassed' | 'outvoted' | 'sound master'
   >;
   private server: ServerProcess | null = null;
   private peerNames: readonly MemberName[] = [];
@@ -59,6 +62,7 @@ export class FitnessController {
   private hasToldHandicap = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
+  private nextResignationAtMs = -Infinity;
   /** The last reconciliation of this server as a replica; null if its master has gone away since. */
   private asReplica: {
     readonly master: Leader;
@@ -119,9 +123,11 @@ export class FitnessController {
     const shortage = server === null ? null : shortageOn(local.groupView, local.shard, local.own.name);
     // Without a master nothing shows the size of the data, and the election needs the last verdict.
     if (local.shard.master !== null) this.shortage = shortage;
+    const isOutvoted = this.numberInView('is_outvoted') === 1;
+    const isLastResort = isOutvoted || this.shortage !== null;
     this.settings = {
       priority:
-        this.numberInView('never_fails_over') === 1 || this.shortage !== null
+        this.numberInView('never_fails_over') === 1 || isLastResort
           ? 0
           : this.numberInView('durable_priority'),
       isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
@@ -135,7 +141,7 @@ export class FitnessController {
     const others = shard
       .serversOf(this.peerNames)
       .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
-    this.tellHandicap(this.shortage === null ? handicapOf(own) : GREATEST_HANDICAP);
+    this.tellHandicap(isLastResort ? GREATEST_HANDICAP : handicapOf(own));
     this.floorBytes = decideFloor(local, this.floorBytes);
     server?.ensure('floor', ['CONFIG', 'SET', 'memory-limit-floor', String(this.floorBytes)]);
     if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
@@ -147,6 +153,9 @@ export class FitnessController {
     const handOver = isMaster ? decideHandOver(own, others, accepted, fitsLayout) : null;
     if (conditions.hasHeld('outclassed', handOver !== null, WEAK_MASTER_MS) && handOver !== null)
       this.handOver(local, own, handOver);
+
+    if (conditions.hasHeld('outvoted', isMaster && isOutvoted, OUTVOTED_MASTER_MS))
+      this.resign(local, others);
 
     const master = [own, ...others].find(({ name }) => name === shard.master?.name);
     const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...others]).length > 0;
@@ -198,13 +207,31 @@ export class FitnessController {
     return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
-  private handOver({ groupView }: LocalView, own: Copy, { successor, weakness }: HandOver): void {
+  /** Unlike a weak master, an outvoted one does not wait for a steady group, because its clients may read wrong values. */
+  private resign(local: LocalView, others: readonly Copy[]): void {
+    const { schedule, log } = this.context;
+    const { groupView, shard, own } = local;
+    const successor = successorOfOutvoted(
+      others.filter(({ name }) => shard.isInSync(name) && groupView.reportOf(name)?.phase === 'running'),
+    );
+    if (successor === undefined || !hasReached(schedule, this.nextResignationAtMs)) return;
+    this.nextResignationAtMs = schedule.monotonicMs() + 2 * COMMAND_TIMEOUT_MS;
+    log.warning(`The data of ${own.name} differ from those of the majority. Switching over to ${successor}.`);
+    this.switchOver(local, successor);
+  }
+
+  private handOver(local: LocalView, own: Copy, { successor, weakness }: HandOver): void {
     const { context } = this;
     const nowMs = context.machine.platform.clock.monotonicMs();
-    if (nowMs < this.nextAttemptAtMs || !groupView.isSteady) return;
+    if (nowMs < this.nextAttemptAtMs || !local.groupView.isSteady) return;
     this.nextAttemptAtMs = nowMs + REPETITION_FACTOR * WEAK_MASTER_MS;
     this.yieldedFor = weakness;
     context.log.notice(`${weaknessNote(own, weakness).text} Switching over to ${successor}.`);
+    this.switchOver(local, successor);
+  }
+
+  private switchOver({ groupView, own }: LocalView, successor: MemberName): void {
+    const { context } = this;
     const { host, port } = serverAddress(successor, context.settings);
     const [receiver, order] = groupView.list.isCluster
       ? [{ host, port }, ['CLUSTER', 'FAILOVER']]

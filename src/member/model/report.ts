@@ -192,7 +192,7 @@ const fitnessShape = v.object({
     link: v.fallback(count, 0),
     clock: v.fallback(count, 0),
   }),
-  /** `replica-priority`; 0 if the server cannot take over. */
+  /** `replica-priority`; 0 if the server cannot take over, or only as a last resort. */
   priority: count,
   isInPreferredZone: v.boolean(),
   /** It has switched over for this reason, and gets the role back only by an election or a command. A later release may have more reasons. */

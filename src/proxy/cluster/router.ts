@@ -253,7 +253,8 @@ export class Router {
       kind === Kind.Caching && lanes.choosesCaching && /^(?:yes|no)$/i.test(args.slice(2).join());
     if (choosesCaching || (kind === Kind.ReplyMode && replyModeIn(args) !== undefined))
       return replies.reply(number, OK);
-    if (routing.context.settings.splitCommands && sendSplit(routing, number, name, words, kind)) return;
+    if (routing.context.settings.splitCommands !== false && sendSplit(routing, number, name, words, kind))
+      return;
     const slot = slotOf(name, args, kind);
     let part: Part;
     if (name === 'publish') part = new Part(number, MESSAGE_SHARD, Company.Messages, null);

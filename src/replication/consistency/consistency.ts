@@ -1,6 +1,7 @@
 /**
  * A server's share in the consistency checks of its durable group (protocol.ts). Each server hashes its dataset when the stream says so.
- * The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an operator.
+ * The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an operator,
+ * but a server that differs from the majority is elected only as a last resort.
  */
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -22,6 +23,7 @@ import {
   FINGERPRINT_VERSION,
   namesIn,
   outcomeOf,
+  outvotedIn,
   recordShape,
   VERIFY_RECORD_PREFIX,
   type CheckReport,
@@ -71,6 +73,13 @@ export class Consistency {
     this.lastResult.load();
     this.consideredAtMs = this.server.steadyClock.nowMs();
     this.server.cronTasks.push(() => this.beginIfDue());
+  }
+
+  /** Whether this server's data are known to differ from those of the majority. */
+  get isOutvoted(): boolean {
+    const { summary } = this.lastResult;
+    const outvoted = summary === null ? null : outvotedIn(summary);
+    return outvoted !== null && outvoted.length > 0 && outvoted.includes(this.ownName);
   }
 
   /** Takes a record of the master's stream, without its prefix. */
@@ -140,12 +149,15 @@ export class Consistency {
     this.running = { check, timer: timers.every(STEP_MS, () => this.step(check, replid)) };
   }
 
-  private participants(): Participant[] {
-    const { server } = this;
+  private get ownName(): string {
     const { record, memberId } = this.replication.group;
     const own = record?.members.find(({ id }) => id === memberId);
-    const ownName =
-      server.config.values['durable-name'] || (own === undefined ? 'master' : formatAddress(own));
+    return this.server.config.values['durable-name'] || (own === undefined ? 'master' : formatAddress(own));
+  }
+
+  private participants(): Participant[] {
+    const { server, ownName } = this;
+    const { record, memberId } = this.replication.group;
     const replicas = record?.members
       .filter(({ id }) => id !== memberId && !record.witnesses.includes(id))
       .map(
@@ -180,6 +192,9 @@ export class Consistency {
     const unresolved = (last?.differing ?? []).filter(
       (name) => unanswered.includes(name) || (!report.hasMajority && unanswered.length > 0),
     );
+    const stillOutvoted = (last === null ? [] : outvotedIn(last)).filter(
+      (name) => !report.hasMajority || unanswered.includes(name),
+    );
     const result = {
       term: group.promised.number,
       offset: history.offset,
@@ -188,6 +203,7 @@ export class Consistency {
       hasMajority:
         differing.length === 0 && unresolved.length > 0 ? last?.hasMajority === true : report.hasMajority,
       unanswered,
+      outvoted: report.hasMajority ? [...differing, ...stillOutvoted] : stillOutvoted,
     };
     this.cancel();
     this.report = report;

@@ -40,6 +40,8 @@ export const summaryShape = v.object({
   differing: names,
   hasMajority: v.boolean(),
   unanswered: names,
+  /** Read it with {@link outvotedIn}. */
+  outvoted: v.optional(names),
 });
 /** The result that all servers remember. */
 export type Summary = Shaped<typeof summaryShape>;
@@ -104,6 +106,11 @@ export type CheckState = Shaped<typeof checkStateShape>;
 export function outcomeOf({ differing, unanswered }: Pick<Summary, 'differing' | 'unanswered'>): Outcome {
   if (differing.length > 0) return 'inconsistent';
   return unanswered.length > 0 ? 'incomplete' : 'consistent';
+}
+
+/** The members that differed when they were last compared with a majority. Version 6 names only those of its last check. */
+export function outvotedIn({ outvoted, differing, hasMajority }: Summary): readonly string[] {
+  return outvoted ?? (hasMajority ? differing : []);
 }
 
 export function namesIn({

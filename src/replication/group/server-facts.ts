@@ -17,6 +17,7 @@ export interface FactSources {
   readonly offset: () => number;
   readonly acknowledgedOffset: () => number;
   readonly priority: () => number;
+  readonly isOutvoted: () => boolean;
   readonly mayAppend: () => boolean;
 }
 
@@ -76,6 +77,7 @@ export function readFacts(
     isInPreferredZone:
       zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
     handicap: values['durable-handicap'],
+    isOutvoted: sources.isOutvoted(),
     electionTimeoutMs: own.electsInShard
       ? Math.max(values['cluster-node-timeout'], RESPONSE_MS)
       : values['durable-election-timeout'],

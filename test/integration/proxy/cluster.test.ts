@@ -58,7 +58,8 @@ describe('before a durable cluster', () => {
     const client = await createClient({ ...cluster.proxy!.nodeRedis(), RESP: 3 }).connect();
     onTestFinished(() => client.destroy());
     await client.flushAll();
-    await client.mSet({ a: '1', b: '2', c: '3' });
+    await expect(client.mSet({ a: '1', b: '2' })).rejects.toThrow(/^CROSSSLOT .*--split-commands yes/);
+    await Promise.all([client.set('a', '1'), client.set('b', '2'), client.set('c', '3')]);
     expect(await client.multi().incr('a').get('a').exec()).toEqual([2, '2']);
     const keys: string[] = [];
     for await (const some of client.scanIterator()) keys.push(...some);
@@ -69,7 +70,7 @@ describe('before a durable cluster', () => {
     needs('redis-py');
     const program = `import redis
 r = redis.Redis(port=${cluster.proxy!.port})
-r.flushall(); r.mset({'b': 1, 'c': 2})
+r.flushall(); r.set('b', 1); r.set('c', 2)
 print(r.pipeline().incr('a').incr('a').execute(), r.register_script('return 7')(keys=['b']), sorted(r.scan_iter()), r.info()['db0']['keys'])`;
     expect(await run(`/usr/bin/python3 -c "${program}"`)).toBe("[1, 2] 7 [b'a', b'b', b'c'] 3\n");
   });
@@ -113,7 +114,12 @@ test.each(ORACLES)(
       [source, target].map(async (node) => String(await node.call('CLUSTER', 'MYID'))),
     );
     const slot = String(keySlot('b'));
-    expect(await client.pipeline('MSET a 1 {b}old 1 c 1', 'DBSIZE')).toEqual(['OK', 3]);
+    expect(await client.pipeline('SET a 1', 'SET {b}old 1', 'SET c 1', 'DBSIZE')).toEqual([
+      'OK',
+      'OK',
+      'OK',
+      3,
+    ]);
     let [cursor] = (await client.call('SCAN 0 COUNT 1')) as string[];
     await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
     await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);

@@ -129,7 +129,7 @@ export abstract class MemberTopology implements SimulatedTopology {
     }
     if (proxyClients === undefined) return direct;
     const front = this.served.startFront(PROXY, roster.optionsOf(PROXY), {
-      proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes },
+      proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes, splitCommands: true },
     });
     if (!this.served.holdsWithin(() => front.isReady, FORMATION_LIMIT_MS))
       scene.violate('liveness', 'the further proxy is not ready');

@@ -39,7 +39,7 @@ export class SimulatedProxy {
     const log = createLogger({ platform, level, file: '', role: 'M', format: 'redis' });
     const settings = { host: '0.0.0.0', port: PORT, protectedMode: false, maxWaitMs: MAX_WAIT_MS };
     const login = { masterUsername: USER, masterPassword: () => `password-${this.password}` };
-    const proxy = new Proxy(platform, { ...settings, ...login, ...target }, log);
+    const proxy = new Proxy(platform, { splitCommands: true, ...settings, ...login, ...target }, log);
     world.proxyOwners.set(name, { proxy });
     proxy.start((error) => {
       if (error !== null) throw error;

@@ -7,6 +7,7 @@ import { formatTerm, NO_MEMBER, NO_TERM } from '../../../src/failover/durable/te
 import { formatVoteRequest, type VoteRequest } from '../../../src/failover/durable/voter.js';
 import { MIN_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../../src/failover/protocol-version.js';
 import { answerShape, requestShape } from '../../../src/member/peers/protocol.js';
+import { participationShape, recordShape } from '../../../src/replication/consistency/protocol.js';
 import { groupIntroduction } from '../../../src/replication/group/introduction.js';
 import { BareGroup } from '../../support/bare-group.js';
 
@@ -42,6 +43,7 @@ const answer: Required<GroupAnswer> = {
   priority: 1,
   isInPreferredZone: true,
   handicap: 1,
+  isOutvoted: true,
   formerIds: [id],
   inheritedIds: [id],
   isRestored: true,
@@ -93,6 +95,7 @@ test('the messages change only with a decision on the protocol version', () => {
   const messages = [
     outline(requestShape),
     outline(answerShape),
+    outline([recordShape, participationShape]),
     formatAnswer(answer),
     formatVoteRequest(voteRequest),
     formatVoteRequest({ ...voteRequest, leading: null }),
@@ -102,7 +105,7 @@ test('the messages change only with a decision on the protocol version', () => {
     { version: PROTOCOL_VERSION, hash },
     'Check that the previous release reads the new messages, and that this one reads its messages. ' +
       'Then describe the change in src/failover/protocol-version.ts, and record the new hash.',
-  ).toEqual({ version: 7, hash: 'eddc38e2d3330a3a' });
+  ).toEqual({ version: 7, hash: '1e592e7f0660add4' });
 });
 
 test('each minor release has its own version, and supports the previous one', () => {

@@ -159,7 +159,7 @@ test('the servers of a machine rewrite their logs one after the other', () => {
 
 test('the masters of a machine serve full resynchronizations one after the other', () => {
   const world = formed({ ...FOUR_SHARDS, directives: ['rdb-key-save-delay 100000'] });
-  for (const key of QUARTER_KEYS) call(world, 'a', 'MSET', ...SHARDS.flatMap((index) => [key + index, 'x']));
+  for (const key of QUARTER_KEYS) for (const index of SHARDS) call(world, 'a', 'SET', key + index, 'x');
   const shardsLedBy = (host: string): number[] =>
     SHARDS.filter((shard) => world.mastersOf(shard).includes(host));
   const host = members.find((each) => shardsLedBy(each).length === 2)!;

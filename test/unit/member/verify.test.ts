@@ -52,7 +52,8 @@ test('the next master repeats a check that a switchover interrupts', async () =>
 test('a correct replica does not copy a master that differs from the majority', async () => {
   const world = formed();
   call(world, 'a', ...LOCAL_WRITE);
-  expect(await run(world, resync, 'b')).toContain('the master a:6379 differs from the majority');
+  expect(await run(world, resync, 'b')).toMatch(/^1 .*The master a:6379 differs from the majority/s);
+  expect(world.serverOf('b')!.server.keyspace.size).toBe(0);
 });
 
 test('beside a witness there is no majority, and the operator chooses', async () => {

@@ -159,6 +159,7 @@ function proxySettings({
   maxReplicaLag,
   maxWait,
   maxClientBytes,
+  splitCommands,
   busyTimeout,
   cacert,
 }: ServeFlags): ProxySettings {
@@ -175,6 +176,7 @@ function proxySettings({
     // A slow write runs twice: on the master, and then on its replicas.
     maxWaitMs: maxWait ?? (busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout)),
     maxClientBytes,
+    splitCommands: splitCommands && splitCommands === 'yes',
     usesHostNames: cacert !== undefined,
   };
 }

@@ -6,7 +6,14 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../../proxy/settings.js';
 import { CLIENT_PORT, MAX_SHARDS } from '../../../member/model/member-list.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
-import { isNo, memorySize, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
+import {
+  isNo,
+  memorySize,
+  millisecondsFrom,
+  parseDuration,
+  portNumber,
+  splitCommandsOption,
+} from '../option-values.js';
 import { publicKeysOption } from '../backup/key-flags.js';
 
 export interface ServeFlags {
@@ -32,6 +39,7 @@ export interface ServeFlags {
   readonly maxReplicaLag?: number;
   readonly maxWait?: number;
   readonly maxClientBytes?: number;
+  readonly splitCommands?: 'yes' | 'no';
   readonly refuseWhenCutOff?: true;
   readonly stopWait?: number;
   readonly password?: string;
@@ -163,6 +171,7 @@ function optionGroups(): Record<string, Option[]> {
         '--max-client-bytes <size>',
         "the proxy's buffer for one client (default: 32mb); if set with --cluster, also the largest command or transaction",
       ).argParser(memorySize),
+      splitCommandsOption(),
       new Option(
         '--refuse-when-cut-off',
         'close and refuse client connections while this member is cut off from the others',

@@ -78,15 +78,22 @@ async function resyncServer(
   );
   if (sources.length === 0) throw new ServeError('REFUSED', 'no other member is in sync');
   screen.line(describeExtent(name, before));
-  if (!sources.some((each) => each === master)) {
-    if (master !== name)
+  const outvotedMaster = set.names.find((each) => each === master && hasMajority && differing.includes(each));
+  if (outvotedMaster !== undefined) {
+    screen.line(`The master ${outvotedMaster} differs from the majority. Waiting for its switchover.`);
+    const delayed = await untilInSync(access, { ...own, name: outvotedMaster }, SWITCHOVER_LIMIT_MS);
+    if (delayed !== null)
       throw new ServeError(
         'REFUSED',
-        `the master ${master} differs from the majority, so resynchronize it first`,
+        `the master ${outvotedMaster} differs from the majority, and ${delayed}`,
       );
+  }
+  if (infoFields(await call(access, own, 'INFO', 'replication')).get('role') === 'master') {
     screen.line(`${name} is the master. Switching over to ${sources[0]}.`);
     await switchOver(access, own, sources[0]);
   }
+  const unlinked = await untilInSync(access, own, SWITCHOVER_LIMIT_MS);
+  if (unlinked !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${unlinked}`);
   screen.line(`${name} is copying the data of the master.`);
   await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
   const delayed = await untilInSync(access, own, RESYNC_LIMIT_MS);

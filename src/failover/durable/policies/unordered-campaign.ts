@@ -105,10 +105,17 @@ function isEligible({ record, isWitness, priority, cannotSave, isUnable }: Group
   return record !== null && isWitness !== true && priority !== 0 && cannotSave !== true && isUnable !== true;
 }
 
+/** Even a longer history is no reason to elect this replica, because a rival can copy the last writes from it (catch-up.ts). */
+function isOnlySource({ isOutvoted, isIncumbent }: GroupAnswer): boolean {
+  return isOutvoted === true && isIncumbent !== true;
+}
+
 /** Positive if `a` is better placed. Clients look for the master where it was, so that server comes first among equals. */
 function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
   return (
+    Number(isOnlySource(b)) - Number(isOnlySource(a)) ||
     compareHistories(a.history, b.history) ||
+    Number(b.isOutvoted === true) - Number(a.isOutvoted === true) ||
     Number(a.isIncumbent === true) - Number(b.isIncumbent === true) ||
     (b.priority ?? Number.MAX_SAFE_INTEGER) - (a.priority ?? Number.MAX_SAFE_INTEGER) ||
     Number(a.isInPreferredZone === true) - Number(b.isInPreferredZone === true) ||

@@ -225,7 +225,11 @@ export class Listening {
     channels: readonly string[],
   ): void {
     const { map, context } = this.routing;
-    if (family === 'ssubscribe' && !context.settings.splitCommands && new Set(channels.map(keySlot)).size > 1)
+    if (
+      family === 'ssubscribe' &&
+      context.settings.splitCommands === false &&
+      new Set(channels.map(keySlot)).size > 1
+    )
       return job.end(CROSS_SLOT);
     job.askOne(MESSAGE_SHARD, true, ({ reply, lane }) => {
       if (lane === null || isErrorReply(reply)) return job.end(reply);
@@ -251,7 +255,7 @@ export class Listening {
   private subscribeToShards(job: Job, channels: readonly string[]): void {
     const bySlot = new Map(channels.map((channel) => [keySlot(channel), [] as string[]]));
     for (const channel of channels) bySlot.get(keySlot(channel))?.push(channel);
-    if (bySlot.size > 1 && !this.routing.context.settings.splitCommands) return job.end(CROSS_SLOT);
+    if (bySlot.size > 1 && this.routing.context.settings.splitCommands === false) return job.end(CROSS_SLOT);
     const questions = [...bySlot].map(([to, own]) => ({
       to,
       args: ['ssubscribe', ...own],

@@ -1,4 +1,7 @@
-/** Splits MGET, MSET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic. */
+/**
+ * Splits MGET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic.
+ * MSET is split only on request, because two of them could leave a mix of their values for ever.
+ */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
@@ -13,6 +16,10 @@ import { SPLIT_STEPS } from './keys.js';
 import { bulk, isUnconfirmed, partlyExecuted, sum, withHeader } from './replies.js';
 
 const TOO_LARGE = errorReply("ERR The reply is larger than the proxy's limits of memory");
+const MSET_NOT_ATOMIC = errorReply(
+  "CROSSSLOT Keys in request don't hash to the same slot, so this MSET cannot be atomic. Give them the same hash tag, " +
+    'as in {user1}:name and {user1}:cart, or start the proxy or the members with --split-commands yes.',
+);
 
 interface Piece {
   readonly slot: number;
@@ -40,6 +47,10 @@ export function sendSplit(
   const pieces = bySlot.flatMap((piece) => (kind === Kind.Read && isMoving(piece) ? byKey(piece) : piece));
   if ((args.length - 1) % step !== 0) {
     replies.reply(number, errorReply(`ERR wrong number of arguments for '${name}' command`));
+    return true;
+  }
+  if (name === 'mset' && settings.splitCommands !== true) {
+    replies.reply(number, MSET_NOT_ATOMIC);
     return true;
   }
   const answers = new Array<Buffer>(pieces.length);

@@ -101,7 +101,7 @@ export class MachineSteps {
     this.sidecarList = roster.members.join();
     world.virtualWorld.process(PROXY)?.kill();
     this.scene.emit('noted', `the sidecar starts with the list ${this.sidecarList}`);
-    world.startFront(PROXY, roster.optionsOf(PROXY));
+    world.startFront(PROXY, roster.optionsOf(PROXY), { proxy: { splitCommands: true } });
   }
 
   private hasOldMemory(host: string): boolean {

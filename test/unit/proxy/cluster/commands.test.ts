@@ -70,9 +70,21 @@ describe('keys in several slots', () => {
     );
   });
 
+  it('give CROSSSLOT with the flag for MSET by default, and are split for the other commands', () => {
+    const usual = new ProxiedCluster({ replicas: 0, settings: { splitCommands: undefined } }).connect();
+    expect(usual.call('MSET a 1 b 2')).toEqual(
+      new ErrorReply(expect.stringMatching(/^CROSSSLOT .* hash tag.* --split-commands yes/)),
+    );
+    expect(usual.codes('MSET a 1 {a}2 2', 'MGET a b', 'DEL {a}2 b')).toEqual(['OK', ['1', null], 1]);
+  });
+
   it('give CROSSSLOT if splitting is off', () => {
     const strict = new ProxiedCluster({ replicas: 0, settings: { splitCommands: false } }).connect();
-    expect(strict.codes('MSET a 1 b 2', 'MSET {a}1 1 {a}2 2')).toEqual(['CROSSSLOT', 'OK']);
+    expect(strict.codes('MSET a 1 b 2', 'MGET a b', 'MSET {a}1 1 {a}2 2')).toEqual([
+      'CROSSSLOT',
+      'CROSSSLOT',
+      'OK',
+    ]);
   });
 
   it('give PARTIAL if only some pieces of a write fail', () => {
