@@ -43,7 +43,7 @@ export class ShardView {
     readonly named?: NamedShard,
   ) {
     const claims = servers.flatMap((source) => claimOf(source, servers) ?? []);
-    const best = claims.sort((a, b) => compareClaims(b, a, announced)).at(0);
+    const best = claims.sort((a, b) => compareClaims(b, a, announced, named?.leaving)).at(0);
     if (best === undefined) return;
     const { name, term, source, view } = best;
     this.leader = { name, term };
@@ -144,11 +144,16 @@ function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim 
   return isRedundant ? null : { name: master, term, source, view };
 }
 
-/** The term decides, because a former leader may not know of its successor yet. Only a node without slots has terms of its own. */
-function compareClaims(a: Claim, b: Claim, announced: MemberName | null): number {
+/**
+ * The term decides, because a former leader may not know of its successor yet. Only a node without slots has terms of its own.
+ * A shard without slots begins anew, in term 1, when it moves off the machine of its master.
+ */
+function compareClaims(a: Claim, b: Claim, announced: MemberName | null, leaving?: MemberName): number {
+  const ownsSlots = ({ view }: Claim): boolean => (view.node?.slots ?? 0) > 0;
   const by = (rank: (claim: Claim) => boolean | number): number => Number(rank(a)) - Number(rank(b));
   return (
-    by(({ view }) => (view.node?.slots ?? 0) > 0) ||
+    by(ownsSlots) ||
+    by((claim) => ownsSlots(claim) || claim.name !== leaving) ||
     by(({ term }) => term) ||
     by(({ view }) => view.isLeading) ||
     by(({ view }) => view.acknowledgements > 0) ||
