@@ -44,6 +44,10 @@ export const LINES = {
       '[resynchronize partially](persistence.md#after-a-restart) after loading the AOF',
     'cluster-down-when-refused': '[replace a dead master immediately](failover.md#a-dead-master)',
     'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
+    'cluster-bus-secrets':
+      'comma-separated random secrets; the bus admits only nodes that [prove one of them](security.md#the-cluster-bus)',
+    'cluster-bus-secrets-optional':
+      'the bus also admits other nodes, while a running cluster gets its secrets',
     'cluster-forget-timeout':
       'milliseconds until [a failed node is forgotten](failover.md#stale-addresses); 0 is never',
     'cluster-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',

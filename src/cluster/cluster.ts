@@ -97,6 +97,12 @@ export class Cluster implements BusHandler {
       sourceAddress: () => context.values['bind-source-addr'],
       sendLimitBytes: () => context.values['cluster-link-sendbuf-limit'],
       keepAliveSeconds: () => Math.max(1, Math.floor((2 * context.nodeTimeoutMs) / 1000)),
+      secrets: {
+        hash: platform.hash,
+        random: platform.random,
+        accepted: () => context.values['cluster-bus-secrets'].match(/[^,]+/g) ?? [],
+        areOptional: () => context.values['cluster-bus-secrets-optional'],
+      },
       handler: this,
     });
     this.listeners = new BusListeners(platform.network, config, log, server.tls.forNodes);
@@ -163,6 +169,9 @@ export class Cluster implements BusHandler {
     server.config.follow(ANNOUNCED, () => {
       if (this.hasLock) this.store.save();
     });
+    server.config.follow(['cluster-bus-secrets', 'cluster-bus-secrets-optional'], () =>
+      this.bus.onSecretsChanged(),
+    );
     server.config.follow([...ANNOUNCED, ...RULES], () => scheduler.wake());
   }
 

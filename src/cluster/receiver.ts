@@ -77,9 +77,13 @@ export class Receiver {
     this.handle(link, message);
   }
 
-  /** The peer of this link has sent bytes that are not a message. */
-  receiveGarbage(link: BusLink): void {
-    this.warnOnce(`Bad message length or signature received on the Cluster bus from ${link.remoteAddress}`);
+  /** The peer of this link has sent bytes that are not a message, or is not admitted. */
+  receiveGarbage({ isAdmitted, remoteAddress }: BusLink): void {
+    this.warnOnce(
+      isAdmitted
+        ? `Bad message length or signature received on the Cluster bus from ${remoteAddress}`
+        : `Refused a link of the Cluster bus with ${remoteAddress}: it has not proved the secret`,
+    );
   }
 
   private handleInvalid(link: BusLink, decoded: Exclude<Decoded, { outcome: 'message' }>): void {

@@ -178,6 +178,8 @@ export const CHANGE_TIMEOUT_MS = 4500;
 export const SECRET_STEP_TIMEOUT_MS = 10_000;
 /** The passwords of a silent member stay valid for the time of a restart. */
 export const PASSWORD_GRACE_MS = 10_000;
+/** The server of a member of protocol version 6 stays on the cluster bus for this time while that member hangs. */
+export const UNPROVEN_NODE_GRACE_MS = 30_000;
 /** A silent member loses its place in the queue of changes after this time. */
 export const TURN_EXPIRY_MS = PROPAGATION_MS;
 /** A deleted user is remembered for this time at least, which covers the differences between clocks. */

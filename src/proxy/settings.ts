@@ -68,7 +68,7 @@ export interface ProxySettings extends ProxyBasics {
   readonly isLoginExclusive?: boolean;
   /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */
   readonly mayBeDormant?: boolean;
-  /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master. */
+  /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master, and reads from no other replica. */
   readonly durableServers?: () => readonly HostAndPort[];
 }
 

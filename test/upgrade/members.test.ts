@@ -5,6 +5,7 @@ import { PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';
+import { meetMember, startStranger } from '../support/stranger-node.js';
 import { MixedGroup } from './mixed-group.js';
 
 const SENTINEL_PORT = 26379;
@@ -211,4 +212,29 @@ test('a sharded group is upgraded, although a machine fails meanwhile, and membe
   for (const host of 'ac') group.restart(host);
   group.restart('b', group.released);
   survivesItsMaster(group);
+});
+
+test('the upgrade of the last member closes the cluster bus, also to a node that has got in before', () => {
+  const group = new MixedGroup({ ...THREE, shardCount: 2 });
+  const { current } = group;
+  const views = () => group.hosts.map((host) => group.worldOf(host).serverOf(host, 1)!.cluster!.view);
+  const early = startStranger(current, 'early');
+  meetMember(current, early, 'a', true);
+  group.until(() => views().every(({ nodeCount }) => nodeCount === 7));
+  for (const host of 'abc') group.restart(host);
+  group.until(() => views().every(({ nodeCount, electsInShard }) => nodeCount === 6 && electsInShard));
+  const late = startStranger(current, 'late');
+  for (const host of 'abc') meetMember(current, late, host, true);
+  current.advance(3000);
+  expect(late('CLUSTER', 'INFO')).toContain('cluster_stats_messages_received:0');
+  group.expectAllWrites();
+});
+
+test('the servers of a sharded group refuse no link of each other during the upgrade', () => {
+  const group = new MixedGroup({ ...THREE, shardCount: 2 });
+  for (const host of 'abc') group.restart(host);
+  group.expectAllWrites();
+  const lines = group.hosts.flatMap((host) => group.current.machine(host).process.output);
+  const servers = group.current.parts.members.flatMap(({ process }) => process?.output ?? []);
+  expect([...lines, ...servers].filter((line) => line.includes('Refused a link'))).toEqual([]);
 });

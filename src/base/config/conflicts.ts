@@ -9,6 +9,7 @@ export interface Conflict {
 export function findConflict(values: Readonly<ConfigValues>): Conflict | null {
   if (!values['cluster-enabled'] || !values['cluster-bus-port-protected-mode'] || values['tls-cluster'])
     return null;
+  if (values['cluster-bus-secrets'] !== '') return null;
   return {
     name: 'cluster-bus-port-protected-mode',
     reason:

@@ -45,6 +45,8 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'cluster-enabled': '--cluster',
   'cluster-shard-elections': '--cluster',
   'cluster-port': '--members',
+  'cluster-bus-secrets': 'vedette group rotate-secret',
+  'cluster-bus-secrets-optional': 'vedette group rotate-secret',
   'memory-limit-divisor': '--shards',
   'memory-limit-floor': 'maxmemory',
   'cluster-node-timeout': '--down-after',

@@ -8,6 +8,7 @@ import type { BufferSource, SharedBuffer } from '../../base/resp/shared-buffer.j
 import type { Connection, Network, Timer, Timers } from '../../base/platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
+import { LinkProof, type BusSecrets } from './link-proof.js';
 
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
@@ -21,7 +22,7 @@ export interface BusHandler {
   /** The link to a node is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
   onMessage(link: BusLink, bytes: Buffer): void;
-  /** The peer sent bytes that are not a message. The link closes next. */
+  /** The peer sent bytes that are not a message, or is not admitted. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The link to a node broke, or could not be connected. */
   onLinkBroken(node: KnownNode, error: Error | null): void;
@@ -40,6 +41,7 @@ export interface BusParts {
   /** `cluster-link-sendbuf-limit`; 0: no limit. */
   readonly sendLimitBytes: () => number;
   readonly keepAliveSeconds: () => number;
+  readonly secrets: BusSecrets;
   readonly handler: BusHandler;
 }
 
@@ -81,7 +83,7 @@ export class Bus implements BusLinkHandler {
     this.retries.get(node)?.cancel();
     this.retries.delete(node);
     const { network, nowMs, sourceAddress } = this.parts;
-    const link = new BusLink('to', node, nowMs(), this, this.parts.buffers);
+    const link = new BusLink('to', node, nowMs(), this, this.parts.buffers, this.newProof(true));
     this.outgoing.set(node, link);
     node.isLinked = true;
     const source = sourceAddress();
@@ -170,11 +172,34 @@ export class Bus implements BusLinkHandler {
     }
     connection.setNoDelay(true);
     connection.setKeepAlive(this.parts.keepAliveSeconds());
-    const link = new BusLink('from', null, this.parts.nowMs(), this, this.parts.buffers);
+    const link = new BusLink(
+      'from',
+      null,
+      this.parts.nowMs(),
+      this,
+      this.parts.buffers,
+      this.newProof(false),
+    );
     connection.handler = link;
     link.attach(connection);
     this.incoming.add(link);
     connection.resume();
+  }
+
+  onSecretsChanged(): void {
+    for (const link of [...this.links()]) {
+      // A link from the time without secrets cannot catch up on the exchange.
+      if (link.hasProof === this.hasSecrets) link.onSecretsChanged();
+      else this.closeLink(link);
+    }
+  }
+
+  private get hasSecrets(): boolean {
+    return this.parts.secrets.accepted().length > 0;
+  }
+
+  private newProof(isInitiator: boolean): LinkProof | null {
+    return this.hasSecrets ? new LinkProof(this.parts.secrets, isInitiator) : null;
   }
 
   close(): void {

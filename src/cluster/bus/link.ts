@@ -4,6 +4,8 @@
  * It splits the stream into messages and does not interpret them. {@link BusLink.flush} writes the collected messages
  * together. Messages that were sent before the connection was established follow the one that the handler sends in
  * `onConnected`.
+ *
+ * With a {@link LinkProof} no message passes in either direction until the peer is admitted.
  */
 import { pushAll } from '../../base/platform/arrays.js';
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
@@ -12,19 +14,20 @@ import { releaseAll, UNSHARED_BUFFERS, type SharedBuffer } from '../../base/resp
 import type { KnownNode } from '../view/node.js';
 import { FrameReader } from './frame-reader.js';
 import { MAX_MESSAGE_BYTES } from './layout.js';
+import { isProofFrame, type LinkProof } from './link-proof.js';
 
 export interface BusLinkHandler {
   /** A `to` link is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
   /** A whole message. The bytes are valid only during the call. */
   onMessage(link: BusLink, bytes: Buffer): void;
-  /** The peer sent bytes that are not a message. The link closes next. */
+  /** The peer sent bytes that are not a message, or is not admitted. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The connection is closed. Not called after {@link BusLink.close}. */
   onClosed(link: BusLink, error: Error | null): void;
 }
 
-/** Limit of the messages that wait for a connection. Above it the oldest are dropped. */
+/** Limit of the messages that wait for a connection, or for the proof of their sender. Above it messages are dropped. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
 /** Joins the messages of a link for one write. Broadcasts give all links the same messages, which are then copied only once. */
@@ -45,7 +48,13 @@ export class MessageJoiner {
 export class BusLink implements ConnectionHandler {
   /** Null for a `from` link until its node is known. */
   node: KnownNode | null;
+  /** For a `to` link: it is established, and the peer is admitted. */
   isConnected: boolean;
+  isAdmitted: boolean;
+  private isEstablished: boolean;
+  /** A peer whose own secrets are optional sends messages before the exchange has ended. */
+  private readonly earlyMessages: Buffer[] = [];
+  private earlyBytes = 0;
   private connection: Connection | null = null;
   private isClosed = false;
   private readonly reader: FrameReader;
@@ -61,10 +70,12 @@ export class BusLink implements ConnectionHandler {
     readonly createdAtMs: number,
     private readonly handler: BusLinkHandler,
     memory = UNSHARED_BUFFERS,
+    private readonly proof: LinkProof | null = null,
   ) {
     this.reader = new FrameReader(memory);
     this.node = node;
-    this.isConnected = direction === 'from';
+    this.isConnected = this.isEstablished = direction === 'from';
+    this.isAdmitted = proof === null || proof.verdict === 'admitted';
   }
 
   /** Sets the connection. A link that was closed before destroys it. */
@@ -88,6 +99,10 @@ export class BusLink implements ConnectionHandler {
 
   get heldBytes(): number {
     return this.reader.heldBytes;
+  }
+
+  get hasProof(): boolean {
+    return this.proof !== null;
   }
 
   get isOpen(): boolean {
@@ -132,25 +147,29 @@ export class BusLink implements ConnectionHandler {
 
   onConnect(): void {
     if (this.isClosed) return;
-    const waiting = this.queue;
-    this.queue = [];
-    this.queuedBytes = 0;
-    this.isConnected = true;
-    this.handler.onConnected(this);
-    for (const bytes of waiting) this.send(bytes);
+    this.isEstablished = true;
+    if (this.proof !== null) this.connection?.write(this.proof.frame());
+    if (this.isAdmitted) this.begin();
+  }
+
+  /** Proves the present secrets, and closes the link if the peer has proved none of them. */
+  onSecretsChanged(): void {
+    const { proof } = this;
+    if (proof === null || this.isClosed) return;
+    if (proof.hasPeerChallenge) this.connection?.write(proof.frame());
+    this.judge(proof);
   }
 
   onData(chunk: Buffer): void {
     if (this.isClosed) return;
     const isStream = this.reader.push(chunk, (bytes) => {
-      this.handler.onMessage(this, bytes);
+      if (this.proof === null) this.handler.onMessage(this, bytes);
+      else this.receive(bytes, this.proof);
       return !this.isClosed;
     });
     // Only a known node has a reason to send more: a published message.
-    const isTooLong = this.node === null && this.reader.heldBytes > MAX_MESSAGE_BYTES;
-    if ((isStream && !isTooLong) || this.isClosed) return;
-    this.handler.onGarbage(this);
-    this.lose();
+    const isTooLong = (this.node === null || !this.isAdmitted) && this.reader.heldBytes > MAX_MESSAGE_BYTES;
+    if ((!isStream || isTooLong) && !this.isClosed) this.refuse();
   }
 
   onDrain(): void {
@@ -164,6 +183,43 @@ export class BusLink implements ConnectionHandler {
   onClose(error: Error | null): void {
     releaseAll(this.sentHolds);
     this.lose(error);
+  }
+
+  private receive(bytes: Buffer, proof: LinkProof): void {
+    if (isProofFrame(bytes)) {
+      const isFirst = !proof.hasPeerChallenge;
+      proof.take(bytes);
+      if (isFirst) this.connection?.write(proof.frame());
+      this.judge(proof);
+    } else if (this.isAdmitted) this.handler.onMessage(this, bytes);
+    else if (!proof.hasPeerChallenge) this.refuse();
+    else if ((this.earlyBytes += bytes.length) <= MAX_WAITING_BYTES)
+      this.earlyMessages.push(Buffer.from(bytes));
+  }
+
+  private judge({ verdict }: LinkProof): void {
+    const wasAdmitted = this.isAdmitted;
+    this.isAdmitted = verdict === 'admitted';
+    if (verdict === 'refused') return this.refuse();
+    if (wasAdmitted === this.isAdmitted) return;
+    // The proof has become mandatory, so the peer has to begin again.
+    if (wasAdmitted) return this.lose();
+    if (this.isEstablished && !this.isConnected) this.begin();
+    for (const bytes of this.earlyMessages.splice(0)) if (!this.isClosed) this.handler.onMessage(this, bytes);
+  }
+
+  private begin(): void {
+    const waiting = this.queue;
+    this.queue = [];
+    this.queuedBytes = 0;
+    this.isConnected = true;
+    this.handler.onConnected(this);
+    for (const bytes of waiting) this.send(bytes);
+  }
+
+  private refuse(): void {
+    this.handler.onGarbage(this);
+    this.lose();
   }
 
   private lose(error: Error | null = null): void {

@@ -39,9 +39,10 @@ export function refusalWith(command: Pick<Command, 'fullName'>, way: string): st
   return `ERR ${toUpperAscii(command.fullName.replace('|', ' '))} is refused under \`vedette serve\`. ${way}`;
 }
 
-/** With the members' login for replicas, a user could read all data after it was deleted. */
+/** With the members' login for replicas or for the bus, a user could still reach the data after it was deleted. */
 export function isHiddenFrom(client: Client, directive: string): boolean {
-  return directiveNameOf(directive) === 'masterauth' && !client.isTrusted;
+  const name = directiveNameOf(directive);
+  return (name === 'masterauth' || name === 'cluster-bus-secrets') && !client.isTrusted;
 }
 
 /**

@@ -39,7 +39,7 @@ export interface ConfigurationFacts {
 
 export type ServerRole =
   | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
-  | { readonly kind: 'node' }
+  | { readonly kind: 'node'; readonly admitsUnproven: boolean }
   | { readonly kind: 'follower'; readonly source: Source };
 
 export function serverLines(facts: ConfigurationFacts, role: ServerRole): string[] {
@@ -71,7 +71,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
     ...(role.kind === 'follower'
       ? followerLines(role.source)
-      : [...memberLines(facts), ...roleLines(settings, role)]),
+      : [...memberLines(facts), ...roleLines(facts, role)]),
   ];
 }
 
@@ -114,7 +114,10 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
   ];
 }
 
-function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: 'follower' }>): string[] {
+function roleLines(
+  { settings, users }: ConfigurationFacts,
+  role: Exclude<ServerRole, { kind: 'follower' }>,
+): string[] {
   if (role.kind === 'member') {
     const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
     const peers = dataMembers(settings.list).filter((name) => name !== settings.self);
@@ -139,6 +142,8 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   return [
     'cluster-enabled yes',
     'cluster-shard-elections yes',
+    `cluster-bus-secrets ${users.busSecrets}`,
+    `cluster-bus-secrets-optional ${role.admitsUnproven ? 'yes' : 'no'}`,
     ...(settings.shard === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
     'databases 1',
     'min-replicas-to-acknowledge 1',

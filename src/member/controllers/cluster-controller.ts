@@ -17,6 +17,7 @@ import { PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
 import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { keepLogins } from './logins.js';
 import { SlotRecovery } from './slot-recovery.js';
+import { UnprovenNodes } from './unproven-nodes.js';
 
 /** What differs between the node of a `--cluster` member and the server of one of a member's shards. */
 export interface NodePlacement {
@@ -35,6 +36,7 @@ export class ClusterController implements Controller {
   readonly recovery: SlotRecovery;
   private readonly conditions: ConditionTimer<'out' | 'stale nodes'>;
   private readonly orderedAtMs = new Map<string, number>();
+  private readonly unprovenNodes: UnprovenNodes;
   private hasData = false;
 
   constructor(
@@ -44,6 +46,7 @@ export class ClusterController implements Controller {
     this.readFolder();
     this.server = new ServerProcess(context);
     this.recovery = new SlotRecovery(this.server, context.schedule);
+    this.unprovenNodes = new UnprovenNodes(context.schedule);
     this.conditions = new ConditionTimer(context.schedule);
   }
 
@@ -86,11 +89,13 @@ export class ClusterController implements Controller {
     const mayStart =
       context.serverFiles.hasNodesFile ||
       (groupView.hasAskedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
+    const admitsUnproven = this.unprovenNodes.update(groupView.contacts, groupView.group.id);
     if (server.rest !== null && mayStart) {
       this.readFolder();
-      server.start(serverLines(context.configurationFacts(), { kind: 'node' }));
+      server.start(serverLines(context.configurationFacts(), { kind: 'node', admitsUnproven }));
     }
     if (view !== null) {
+      server.ensure('bus', ['CONFIG', 'SET', 'cluster-bus-secrets-optional', admitsUnproven ? 'yes' : 'no']);
       this.meet(unmet);
       this.forgetStaleNodes(local, view);
       if (layout !== null && isMember) this.takePlace(local, layout, view);
@@ -137,7 +142,7 @@ export class ClusterController implements Controller {
     }
   }
 
-  /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
+  /** When all listed members are there, a silent node without slots is that of a lost disk, of a member that has left, or a stranger. */
   private forgetStaleNodes({ groupView }: LocalView, view: OwnServer): void {
     const { nodes } = view;
     const isWhole = (): boolean =>
@@ -147,7 +152,8 @@ export class ClusterController implements Controller {
       ({ id, slots, flags, isConnected }) =>
         id !== ownMaster &&
         slots.length === 0 &&
-        !isConnected &&
+        // A link that waits for a proof is shown as connected.
+        (!isConnected || flags.has('fail?') || flags.has('fail')) &&
         !flags.has('handshake') &&
         !groupView.servers.some((server) => server.view?.node?.id === id),
     );

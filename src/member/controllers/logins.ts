@@ -12,6 +12,7 @@ export function keepLogins(
   const commands = [
     ...users.passwordCommands(kind, passwordHashes),
     ['CONFIG', 'SET', 'masterauth', users.loginOf('replica').password],
+    ...(kind === 'node' ? [['CONFIG', 'SET', 'cluster-bus-secrets', users.busSecrets]] : []),
   ];
   const hasLogins = commands.map((command) => part.ensure(subjectOf(command), command)).every(Boolean);
   if (hasLogins) part.noteLogins();

@@ -65,6 +65,11 @@ export class Users {
     return this.derive('peer');
   }
 
+  /** The value of `cluster-bus-secrets`. */
+  get busSecrets(): string {
+    return this.secrets.map((secret) => this.derive('bus', secret)).join();
+  }
+
   notePasswords(clientHashes: readonly string[]): void {
     for (const hash of clientHashes) this.knownHashes.add(hash);
   }
@@ -139,10 +144,12 @@ export class Users {
   }
 
   private acceptedHashes(purpose: string): string[] {
+    return this.secrets.map((secret) => this.digestOf(this.derive(purpose, secret)));
+  }
+
+  private get secrets(): string[] {
     const { secret, other } = this.keyring();
-    return (other === null ? [secret] : [secret, other]).map((each) =>
-      this.digestOf(this.derive(purpose, each)),
-    );
+    return other === null ? [secret] : [secret, other];
   }
 
   private derive(purpose: string, secret = this.keyring().secret): string {

@@ -78,7 +78,11 @@ export class ReplicaRoute implements Route, ServerWatcher {
     this.samples.push({ atMs: askedAtMs, offset: report.offset });
     this.sampledTerm = master.term;
     for (const replica of this.replicas.values()) replica.isListed = false;
-    for (const announced of report.replicas) this.replicaAt(this.toReachable(announced)).isListed = true;
+    // Any user who may replicate can announce an address, and would get the logins of the proxy and its clients there.
+    const known = this.context.settings.durableServers?.().map(formatAddress);
+    for (const announced of report.replicas)
+      if (known?.includes(formatAddress(announced)) !== false)
+        this.replicaAt(this.toReachable(announced)).isListed = true;
   }
 
   onReport(server: WatchedServer, report: RoleReport): void {

@@ -6,6 +6,7 @@ import { DEFAULT_TIMEOUT_MS, type Target } from '../../../operations/monitoring/
 import { assessGroup, namerOf } from '../status/group/assess-group.js';
 import { ReportedGroup } from '../status/group/reported-group.js';
 import { PLAIN_ORDERS, type OrderWords } from './command-words.js';
+import { layoutServersIn } from './layout-servers.js';
 
 export function targetOfMembers(
   list: MemberList,
@@ -26,6 +27,7 @@ export function targetOfMembers(
       return {
         instances: group.instances,
         mayHaveSentinels: group.mayHaveSentinels,
+        layoutServersIn: (address, answer) => layoutServersIn(address, answer, group.mayHaveSentinels),
         assess: (readings, cli) => assessGroup(group, readings, cli),
         namer: (readings) => namerOf(group, readings),
       };

@@ -41,6 +41,8 @@ export const clusterDirectives = {
   }),
   'cluster-port': integer({ default: 0, min: 0, max: 65535, immutable: true }),
   'cluster-bus-port-protected-mode': yesNo(false, { isRecent: true }),
+  'cluster-bus-secrets': optionalText({ sensitive: true, isLeftOutOfAll: true }),
+  'cluster-bus-secrets-optional': yesNo(false, { isLeftOutOfAll: true }),
   'cluster-node-timeout': integer({ default: 15000, min: 0, max: SAFE_MAX }),
   'cluster-ping-interval': integer({ default: 0, min: 0, max: SAFE_MAX, hidden: true }),
   'cluster-down-when-refused': yesNo(false),

@@ -1,6 +1,6 @@
 /** The facts about a server that a backup needs, from INFO and CLUSTER NODES. */
 import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
-import type { HostAndPort } from '../../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
 import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
 import type { Position } from '../format/types.js';
@@ -13,7 +13,7 @@ export interface ServerState extends Position {
   readonly parent: Position | null;
   /** The stream can be continued from this offset and later ones; null without a backlog. */
   readonly backlogFrom: number | null;
-  /** Its replicas that are online. */
+  /** Its replicas that are online. Under `vedette serve` only those of members, because the others must get no password. */
   readonly replicas: readonly HostAndPort[];
   readonly info: InfoFields;
 }
@@ -75,6 +75,7 @@ function stateOf(address: HostAndPort, info: InfoFields): ServerState {
       ? [{ host: fields.get('ip') ?? '', port }]
       : [];
   });
+  const voters = info.get('durable_replicas')?.split(',') ?? [];
   return {
     address,
     replid,
@@ -83,7 +84,9 @@ function stateOf(address: HostAndPort, info: InfoFields): ServerState {
     parent: forkOffset >= 0 ? { replid: info.get('master_replid2') ?? '', offset: forkOffset } : null,
     backlogFrom:
       info.get('repl_backlog_active') === '1' ? Number(info.get('repl_backlog_first_byte_offset')) - 1 : null,
-    replicas,
+    replicas: info.has(REVISION_SECTION)
+      ? replicas.filter((each) => voters.includes(formatAddress(each)))
+      : replicas,
     info,
   };
 }

@@ -183,6 +183,8 @@ export interface ManagedGroup {
   readonly instances: ReadonlyMap<string, MemberKind>;
   /** Whether sentinels may decide its failovers, as in 0.2.0. */
   readonly mayHaveSentinels: boolean;
+  /** The servers of members that the answer of this instance names. Other servers are read without a login. */
+  layoutServersIn(address: string, answer: Answer): readonly string[];
   assess(readings: Readings, cli: readonly string[]): Status;
   /** Returns a function that replaces the addresses in a text by the names of the members. */
   namer(readings: Readings): (text: string) => string;

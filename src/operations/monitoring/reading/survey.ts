@@ -47,6 +47,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
   isClosed = false;
   private readonly seeds: readonly string[];
   private readonly sentinelLogins: SentinelLogins;
+  /** In a group of `vedette serve`: the servers that its instances have named as those of members. */
+  private readonly layoutServers = new Set<string>();
 
   constructor(
     private readonly platform: ProbePlatform,
@@ -106,6 +108,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
     this.emit('reading', probe, previous);
     const answer = probe.reading?.answer ?? null;
     if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
+    if (this.isExternal(probe.options.address, probe.options.kind)) return;
+    if (answer.cluster === null)
+      for (const address of this.target.group?.().layoutServersIn(probe.options.address, answer) ?? [])
+        this.layoutServers.add(address);
     const mayNameServers =
       probe.options.kind !== 'sentinel' || !this.guardsPassword || this.seeds.includes(probe.options.address);
     const unknown = [...this.namedBy(answer)].filter(
@@ -132,7 +138,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   credentialsAt(address: HostAndPort, kind: MemberKind): Credentials {
     const { serverCredentials, sentinelCredentials } = this.target;
-    if (kind !== 'sentinel') return serverCredentials;
+    if (kind !== 'sentinel') return this.isExternal(formatAddress(address), kind) ? {} : serverCredentials;
     return this.guardsPassword ? this.sentinelLogins.at(address) : sentinelCredentials;
   }
 
@@ -148,6 +154,12 @@ export class Survey extends EventEmitter<SurveyEvents> {
   private get guardsPassword(): boolean {
     const { mode, group, serverCredentials } = this.target;
     return mode === 'sentinel' && group === undefined && serverCredentials.password !== undefined;
+  }
+
+  /** The nodes of a cluster have proved the members' secret to the node that names them. */
+  private isExternal(address: string, kind: MemberKind): boolean {
+    if (kind !== 'server' || this.target.group === undefined) return false;
+    return !this.layoutServers.has(address) && !this.listed.has(address);
   }
 
   private get names(): readonly string[] {
@@ -186,13 +198,18 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   private add(address: string, kind: MemberKind): Probe {
     const { timeoutMs } = this.target;
+    const credentials = (): Credentials => this.credentialsAt(partsOf(address), kind);
     const probe: Probe = new Probe(this.platform, {
       address,
       kind,
-      credentials: this.credentialsAt(partsOf(address), kind),
+      // A server may turn out to be that of a member.
+      get credentials() {
+        return credentials();
+      },
       masterName: this.target.name,
       isOnlyRead: kind === 'sentinel' && this.target.group?.().mayHaveSentinels === false,
-      clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
+      clientName:
+        kind === 'sentinel' || this.isExternal(address, kind) ? undefined : observerNameIn(this.target),
       timeoutMs,
       onDisconnect: () => void this.read(probe),
     });

@@ -77,10 +77,20 @@ function onlyCopiesIn({ groups, members }: GroupScene): Draft[] {
 
 function outsidersIn({ topology: { outsiders = [], ports = [] } }: GroupScene): Draft[] {
   const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
-  const stale = outsiders
-    .filter(({ answer }) => answer?.info.get('master_link_status') === 'down')
-    .map(({ address }) => address);
   const listed = ports.flatMap(({ answer }) => answer?.masters.at(0)?.replicas ?? []);
+  // This program has no login for them, but the members may have one.
+  const isUnlinked = (address: string): boolean =>
+    listed.some(
+      (fields) =>
+        addressIn(fields) === address &&
+        !flagsOf(fields).includes('s_down') &&
+        fields.get('master-link-status') === 'err',
+    );
+  const stale = outsiders
+    .filter(({ address, answer }) =>
+      answer === null ? isUnlinked(address) : answer.info.get('master_link_status') === 'down',
+    )
+    .map(({ address }) => address);
   const unreached = members.filter((address) => {
     const opinions = listed.filter((fields) => addressIn(fields) === address);
     return opinions.length > 0 && opinions.every((fields) => flagsOf(fields).includes('s_down'));
