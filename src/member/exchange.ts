@@ -118,7 +118,7 @@ export class Exchange {
       protocol: PROTOCOL_VERSION,
       groupToken: group === null ? null : users.peerToken,
       groupId: group?.id,
-      passwordTokens: passwords.ownTokens,
+      ...passwords.ownLogin,
       wantsSecret: !this.owner.hasParts(),
       sender: { name: settings.self, stamp: this.stampFor(receiver) },
       order: null,
@@ -201,7 +201,7 @@ export class Exchange {
   }
 
   private entryFor(request: PeerRequest): Entry {
-    const { settings, folder, users, passwords, peers } = this.context;
+    const { machine, settings, folder, users, passwords, peers } = this.context;
     const { group } = folder.state;
     const { keyring } = folder;
     const { groupToken } = request;
@@ -213,9 +213,10 @@ export class Exchange {
       hasParts: this.owner.hasParts(),
       isRefusedRun: request.sender !== null && peers.isRefusedRun(request.sender),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
-      // A listed member with the secret needs no password, whose check takes several digests.
+      hasKeyring: request.keyring?.stamp === stampOf(machine.platform.hash, keyring),
+      // A listed member with the present keyring needs no password, whose check takes several digests.
       get hasPassword() {
-        return passwords.accepts(request.passwordTokens);
+        return passwords.accepts(request, keyring.needsPasswordProof === true);
       },
     });
   }

@@ -41,7 +41,8 @@ const SUBSCRIBED_MEMBERS = 2;
 const REFUSED_NOTE: Note = {
   kind: 'problem',
   text: 'The members refuse the password of this proxy.',
-  detail: 'Give it the current one, or it stops working after the next rotation of their secret.',
+  detail:
+    'Give it the current one. The members rotate their secret after they have retired a password, which locks this proxy out.',
 };
 
 /** @param refusal why a member has turned this proxy away, if none has accepted it */
@@ -98,8 +99,7 @@ export class Front {
     this.runId = platform.random.hex(16);
     const peersPlatform = { clock: platform.clock, timers: platform.timers, network };
     const request = (wantsSecret: boolean, waits?: ProxyWaits): PeerRequest => {
-      const passwordTokens = this.passwords.ownTokens;
-      return { groupToken: null, sender: null, order: null, passwordTokens, wantsSecret, waits };
+      return { groupToken: null, sender: null, order: null, wantsSecret, waits, ...this.passwords.ownLogin };
     };
     const onChange = schedule.onEvent;
     this.peers = new Peers(peersPlatform, {

@@ -62,6 +62,7 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
     roster: folder.pending === null ? parts.forming.roster : null,
     hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
     passwordHashes: parts.passwords.ownHashes,
+    passwordVerifiers: parts.passwords.ownVerifiers,
     phase:
       status.phase === 'running' && state.group !== null && !parts.servers.haveBegun
         ? 'retired'

@@ -452,7 +452,7 @@ export class Member {
     this.users.notePasswords(this.passwords.acceptedHashes);
     const { proxy } = servers;
     const notes = servers.reconcile(groupView);
-    this.secretController.reconcile(groupView);
+    this.secretController.reconcile(groupView, this.passwords.retirements);
     this.isSettled = servers.work('every') && groupView.health === 'healthy';
     this.tell([
       ...notes,

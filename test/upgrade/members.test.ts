@@ -238,3 +238,18 @@ test('the servers of a sharded group refuse no link of each other during the upg
   const servers = group.current.parts.members.flatMap(({ process }) => process?.output ?? []);
   expect([...lines, ...servers].filter((line) => line.includes('Refused a link'))).toEqual([]);
 });
+
+test('the upgrade ends the access of a password that the last release has retired, and keeps its proxy working', () => {
+  const group = new MixedGroup(THREE);
+  const { current, released } = group;
+  for (const passwords of [[PASSWORD, 'former'], [PASSWORD]]) {
+    for (const host of group.hosts) released.machine(host).passwords = passwords;
+    current.advance(5000);
+  }
+  const login = () => group.worldOf('a').serverOf('a')!.server.config.values.masterauth;
+  const before = login();
+  for (const host of group.hosts) group.restart(host);
+  group.until(() => login() !== before);
+  current.advance(5000);
+  survivesItsMaster(group);
+});

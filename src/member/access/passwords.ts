@@ -13,12 +13,20 @@ import type { Report } from '../model/report.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { AccessSettings } from '../model/settings.js';
 import type { PasswordRecord } from '../model/shared-ledger.js';
-import { passwordHash, passwordToken } from '../model/users.js';
+import { passwordHash, passwordLogin, passwordToken, type PasswordLogin } from '../model/users.js';
 import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../times.js';
 import type { Ledger } from './ledger.js';
 
 /** The hash of no password. An empty list would let everybody in. */
 const NOBODY = '0'.repeat(64);
+
+/** The digests of a member's own passwords, in their order. */
+interface OwnDigests {
+  readonly passwords: readonly string[];
+  readonly hashes: readonly string[];
+  readonly verifiers: readonly string[];
+  readonly login: PasswordLogin;
+}
 
 export class Passwords {
   /** For longer than a rotation takes, the group has accepted a password that only some members have. */
@@ -26,9 +34,9 @@ export class Passwords {
   private readonly conditions: ConditionTimer<'disputed'>;
   private readonly others = new Map<
     MemberName,
-    { readonly hashes: readonly string[]; silentSinceMs?: number }
+    { readonly hashes: readonly string[]; readonly verifiers: readonly string[]; silentSinceMs?: number }
   >();
-  private hashByPassword: ReadonlyMap<string, string> = new Map();
+  private digests: OwnDigests | null = null;
   private formerOwnHashes: readonly string[];
   /** The passwords that this member has had while they were in use, by their hash and version. */
   private readonly onceOwn = new Set<string>();
@@ -46,14 +54,12 @@ export class Passwords {
     this.conditions = new ConditionTimer(deadlines);
   }
 
-  /** A member needs them several times at each reconciliation, so they are computed only for new passwords. */
-  get ownHashes(): string[] {
-    const known = this.hashByPassword;
-    const passwords = this.settings.passwords();
-    const hashes = passwords.map((each) => known.get(each) ?? passwordHash(this.platform.hash, each));
-    if (known.size !== passwords.length || passwords.some((each) => !known.has(each)))
-      this.hashByPassword = new Map(passwords.map((each, index) => [each, hashes[index]]));
-    return hashes;
+  get ownHashes(): readonly string[] {
+    return this.own.hashes;
+  }
+
+  get ownVerifiers(): readonly string[] {
+    return this.own.verifiers;
   }
 
   get acceptedHashes(): string[] {
@@ -68,21 +74,33 @@ export class Passwords {
     return this.ownHashes.some((hash) => this.isGivenUp(hash));
   }
 
-  get ownTokens(): string[] {
-    return this.tokensOf(this.ownHashes);
+  get ownLogin(): PasswordLogin {
+    return this.own.login;
   }
 
-  accepts(tokens: readonly string[]): boolean {
+  /** How often the group has retired a password. */
+  get retirements(): number {
+    return this.records.reduce((sum, { version }) => sum + Math.floor(version / 2), 0);
+  }
+
+  /** @param needsProof see `needsPasswordProof` in keyring.ts */
+  accepts({ passwordTokens, passwordProofs = [] }: PasswordLogin, needsProof: boolean): boolean {
     const { hash } = this.platform;
-    // The time to compare two digests tells nothing about a token.
-    const accepted = this.tokensOf(this.acceptedHashes).map((token) => hash.sha256Hex(token));
-    return tokens.some((token) => accepted.includes(hash.sha256Hex(token)));
+    const { acceptedHashes } = this;
+    // The time to compare two digests tells nothing about a proof or a token.
+    const shown = passwordProofs.map((proof) => hash.sha256Hex(proof));
+    const isProved = [this.own, ...this.others.values()].some(({ hashes, verifiers }) =>
+      verifiers.some((verifier, at) => shown.includes(verifier) && acceptedHashes.includes(hashes[at])),
+    );
+    if (isProved || (needsProof && acceptedHashes.length > 0)) return isProved;
+    const accepted = this.tokensOf(acceptedHashes).map((token) => hash.sha256Hex(token));
+    return passwordTokens.some((token) => accepted.includes(hash.sha256Hex(token)));
   }
 
   learn(groupView: GroupView): void {
     const nowMs = this.platform.clock.monotonicMs();
-    for (const { name, passwordHashes } of groupView.others)
-      this.others.set(name, { hashes: passwordHashes });
+    for (const { name, passwordHashes, passwordVerifiers = [] } of groupView.others)
+      this.others.set(name, { hashes: passwordHashes, verifiers: passwordVerifiers });
     for (const [name, other] of this.others) {
       if (groupView.reportOf(name) !== undefined) continue;
       // The passwords of a silent member stay during its restart, unless the others have removed them.
@@ -132,6 +150,25 @@ export class Passwords {
         .filter((record) => (this.isGivenUp(record.hash) ? returns(record.hash) : isDropped(record)))
         .map(({ hash, version }) => ({ hash, version: version + 1 })),
     ];
+  }
+
+  /** A member needs them several times at each reconciliation, so they are computed only for new passwords. */
+  private get own(): OwnDigests {
+    const { digests } = this;
+    const passwords = this.settings.passwords();
+    if (
+      digests?.passwords.length === passwords.length &&
+      passwords.every((each, at) => each === digests.passwords[at])
+    )
+      return digests;
+    const { hash } = this.platform;
+    const login = passwordLogin(hash, passwords);
+    return (this.digests = {
+      passwords: [...passwords],
+      hashes: passwords.map((each) => passwordHash(hash, each)),
+      verifiers: login.passwordProofs.map((each) => hash.sha256Hex(each)),
+      login,
+    });
   }
 
   private get records(): readonly PasswordRecord[] {

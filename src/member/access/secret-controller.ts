@@ -1,4 +1,4 @@
-/** Changes the secret of the members (keyring.ts): when one has left, and at the operator's order. */
+/** Changes the secret of the members (keyring.ts): when one has left, when a password is retired, and at the operator's order. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { mayHaveVote } from '../decisions/departure.js';
@@ -9,8 +9,11 @@ import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { hostsIn } from '../model/layout.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
+import { protocolOf } from '../model/report.js';
 import type { Deadlines } from '../model/schedule.js';
 import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';
+
+const FIRST_VERSION_WITH_RETIREMENTS = 7;
 
 export class SecretController {
   private readonly conditions: ConditionTimer<'majority'>;
@@ -36,10 +39,14 @@ export class SecretController {
     return latest !== own;
   }
 
-  reconcile(groupView: GroupView): void {
+  /** @param retirements how often the group has retired a password */
+  reconcile(groupView: GroupView, retirements: number): void {
     const { keyring } = this.folder;
-    if (keyring.step === 'settled') this.followList(groupView, keyring);
-    else if (this.isApplied(groupView, keyring)) this.save(nextStep(keyring), () => undefined);
+    if (keyring.step !== 'settled') {
+      if (this.isApplied(groupView, keyring)) this.save(nextStep(keyring), () => undefined);
+    } else if (retirements > (keyring.retirements ?? -1) && leadsRetirements(groupView)) {
+      this.followRetirements(groupView, keyring, retirements);
+    } else this.followList(groupView, keyring);
   }
 
   /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
@@ -49,6 +56,20 @@ export class SecretController {
     if (keyring.step !== 'settled') return done('the secret is changing already; try again');
     this.log.notice("Rotating the members' secret.");
     this.save(renewed(keyring, membersIn(groupView), this.platform.random.hex(64)), () => done(null));
+  }
+
+  /**
+   * Each member gets the retirement no later than the new keyring, so the retired password fetches that nowhere.
+   * After an upgrade the tokens stay valid until the next retirement, because the proxies are upgraded last.
+   */
+  private followRetirements(groupView: GroupView, keyring: Keyring, retirements: number): void {
+    const rotates = retirements > 0;
+    const names = rotates && keyring.names.length === 0 ? membersIn(groupView) : keyring.names;
+    const next = renewed(keyring, names, rotates ? this.platform.random.hex(64) : null);
+    const needsPasswordProof = keyring.retirements !== undefined;
+    this.save({ ...next, retirements, needsPasswordProof }, () => {
+      if (rotates) this.log.notice("Rotating the members' secret, because a password was retired.");
+    });
   }
 
   /** The first listed member notes a new list, when all have it and those that leave have no vote and no parts. */
@@ -90,6 +111,18 @@ export class SecretController {
       then();
     });
   }
+}
+
+/** The first listed member that answers does. A member of version 6 would give the new secret to anybody with the former one. */
+function leadsRetirements(groupView: GroupView): boolean {
+  const { own, all, hasMajority, hasAskedAll } = groupView;
+  const first = membersIn(groupView).find((name) => groupView.reportOf(name)?.phase === 'running');
+  return (
+    first === own.name &&
+    hasMajority &&
+    hasAskedAll &&
+    all.every((report) => protocolOf(report) >= FIRST_VERSION_WITH_RETIREMENTS)
+  );
 }
 
 /** The members of a shard that is leaving still have data to hand over. */

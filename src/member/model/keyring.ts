@@ -23,6 +23,11 @@ export interface Keyring {
   readonly other: string | null;
   /** The members for which the secret is meant. */
   readonly names: readonly MemberName[];
+  // Version 6 drops the next two fields, so they are no part of the stamp.
+  /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
+  readonly retirements?: number;
+  /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (users.ts). */
+  readonly needsPasswordProof?: boolean;
 }
 
 export const keyringShape: Shape<Keyring> = v.object({
@@ -32,6 +37,8 @@ export const keyringShape: Shape<Keyring> = v.object({
   secret: hex,
   other: v.nullable(hex),
   names: v.array(memberName),
+  retirements: v.optional(count),
+  needsPasswordProof: v.optional(v.boolean()),
 });
 
 /** Each report and request has a stamp. */

@@ -299,6 +299,8 @@ export const reportShape = v.object({
   hasSource: v.boolean(),
   /** The SHA-256 of each password in this member's own settings. */
   passwordHashes: v.array(hex),
+  /** The verifier of each of these (users.ts). Absent in version 6. */
+  passwordVerifiers: v.optional(v.array(hex)),
   /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),
   ...conditionFields,

@@ -172,7 +172,27 @@ export function passwordHash(hash: Hashing, password: string): string {
   return hash.sha256Hex(bytesFromText(password));
 }
 
-/** Shows a member that the sender knows a password of clients. Without passwords it is made from the empty hash. */
+/** Version 6 takes this as the proof of a password, although the hash suffices to make it. Without passwords that hash is empty. */
 export function passwordToken(hash: Hashing, hashOfPassword: string): string {
   return hash.sha256Hex(`member ${hashOfPassword}`);
+}
+
+/** Only the password itself gives this. A member checks it against its SHA-256, the verifier. */
+export function passwordProof(hash: Hashing, password: string): string {
+  return hash.sha256Hex(`member proof ${bytesFromText(password)}`);
+}
+
+/** The fields with which a request shows a member that the sender knows these passwords of clients. */
+export interface PasswordLogin {
+  readonly passwordTokens: readonly string[];
+  /** Absent in version 6. */
+  readonly passwordProofs?: readonly string[];
+}
+
+export function passwordLogin(hash: Hashing, passwords: readonly string[]): Required<PasswordLogin> {
+  const hashes = passwords.length === 0 ? [''] : passwords.map((each) => passwordHash(hash, each));
+  return {
+    passwordTokens: hashes.map((each) => passwordToken(hash, each)),
+    passwordProofs: passwords.map((each) => passwordProof(hash, each)),
+  };
 }

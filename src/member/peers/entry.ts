@@ -19,6 +19,8 @@ export interface EntryFacts {
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
+  /** The sender's keyring is this member's. */
+  readonly hasKeyring: boolean;
 }
 
 export interface Grant {
@@ -53,7 +55,9 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const isWelcome =
     request.sender !== null &&
     (facts.names.includes(request.sender.name) || (request.isNew === true && facts.hasPassword));
-  if (hasSecret) return { isFellow: true, getsKeyring: isWelcome, getsSecret };
+  // A secret does not lead to the next one, because whoever had a retired password may have fetched it.
+  if (hasSecret)
+    return { isFellow: true, getsKeyring: isWelcome && !facts.hasKeyring && facts.hasPassword, getsSecret };
 
   const isSameGroup = request.groupId === facts.groupId;
   const isSameOrigin = request.keyring?.origin === keyring.origin;

@@ -31,6 +31,7 @@ import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 import { slotRangesShape } from '../model/slot-ranges.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
+import type { PasswordLogin } from '../model/users.js';
 import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
 
 export const COMMAND = 'MEMBER';
@@ -65,14 +66,13 @@ export interface FileLogins {
   readonly users: readonly Assignment[];
 }
 
-export interface PeerRequest {
+export interface PeerRequest extends PasswordLogin {
   /** From members. The answer has the receiver's version in its report. */
   readonly protocol?: number;
   /** Null before the sender has joined a group. */
   readonly groupToken: string | null;
   /** Copies that have become a separate group have another secret, but the same id. */
   readonly groupId?: string;
-  readonly passwordTokens: readonly string[];
   readonly wantsSecret: boolean;
   /** The sending member, and a text that begins with its run id and changes with its report. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
@@ -144,6 +144,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   groupToken: v.nullable(hex),
   groupId: v.optional(hex),
   passwordTokens: v.array(hex),
+  passwordProofs: v.optional(v.array(hex)),
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
   order: v.nullable(v.picklist(ORDERS)),

@@ -58,7 +58,7 @@ export class Supervisor {
     this.context = {
       ...shared,
       serverWatch: this.serverWatch,
-      // ACL LIST shows hashes, and that of the password is enough to join the group.
+      // ACL LIST shows hashes, and that of the password can be enough to join the group (model/users.ts).
       configurationFacts: () => ({
         settings,
         users,

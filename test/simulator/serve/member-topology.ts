@@ -129,6 +129,7 @@ export abstract class MemberTopology implements SimulatedTopology {
     }
     if (proxyClients === undefined) return direct;
     const front = this.served.startFront(PROXY, roster.optionsOf(PROXY), {
+      passwords: () => [roster.password],
       proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes, splitCommands: true },
     });
     if (!this.served.holdsWithin(() => front.isReady, FORMATION_LIMIT_MS))

@@ -24,7 +24,7 @@ import type {
   PartKind,
   RunningProcess,
 } from '../../../src/member/model/settings.js';
-import { passwordHash, passwordToken } from '../../../src/member/model/users.js';
+import { passwordLogin } from '../../../src/member/model/users.js';
 import { askMember, type Order } from '../../../src/member/peers/protocol.js';
 import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/times.js';
 import type { ClockPlan } from '../plan/plan.js';
@@ -277,10 +277,10 @@ export class ServedWorld {
     const connection = new ClientConnection(process, {
       address: addressOf(parseMemberName(options.self ?? host), 'peers'),
     });
-    const passwordTokens = [passwordToken(hash, passwordHash(hash, password ?? passwords[0]))];
+    const login = passwordLogin(hash, [password ?? passwords[0]]);
     askMember(
       connection,
-      { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject },
+      { groupToken: null, ...login, wantsSecret: false, sender: null, order, subject },
       timeoutMs,
       (answer) => {
         connection.close();

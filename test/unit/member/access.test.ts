@@ -476,7 +476,7 @@ describe('a password that the group has given up', () => {
     world.kill('c');
     for (const host of ['a', 'b']) world.machine(host).passwords = ['new'];
     world.advance(1000);
-    world.start('c');
+    world.start('c', undefined, ['new', PASSWORD]);
     untilReady(world, THREE.members);
     expect(accepted(world, PASSWORD)).toEqual([false, false, false]);
   });
@@ -497,7 +497,7 @@ describe('a password that the group has given up', () => {
     world.kill('c');
     for (const host of ['a', 'b']) world.machine(host).passwords = ['new'];
     world.advance(11_000);
-    world.start('c');
+    world.start('c', undefined, ['new', PASSWORD]);
     untilReady(world, THREE.members);
     expect([accepted(world, PASSWORD), accepted(world, 'new')]).toEqual([
       [false, false, false],
@@ -509,7 +509,7 @@ describe('a password that the group has given up', () => {
     restart(world, 'b', undefined, [PASSWORD]);
     world.advance(500);
     expect(accepted(world, PASSWORD)).toEqual([true, true, true]);
-    world.machine('a').passwords = [PASSWORD];
+    for (const host of ['a', 'c']) world.machine(host).passwords = [PASSWORD];
     world.advance(1000);
     expect(accepted(world, 'new')).toEqual([false, false, false]);
     world.machine('c').passwords = ['new'];

@@ -17,7 +17,7 @@ import {
   type ServerScope,
 } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
-import { passwordHash, passwordToken } from '../../../member/model/users.js';
+import { passwordLogin } from '../../../member/model/users.js';
 import { askLeads } from '../../../member/components/lead-proof.js';
 import { askMember, type Order, type PeerAnswer } from '../../../member/peers/protocol.js';
 import { changeLog } from '../change-log.js';
@@ -64,12 +64,9 @@ export class MemberAccess {
     subject?: string,
     lostSlots?: string,
   ): Promise<PeerAnswer> {
-    const { hash } = this.machine;
-    const password = this.password();
-    const passwordTokens = [passwordToken(hash, password === undefined ? '' : passwordHash(hash, password))];
     const request = {
       groupToken: null,
-      passwordTokens,
+      ...passwordLogin(this.machine.hash, [this.password() ?? []].flat()),
       wantsSecret: false,
       sender: null,
       order,

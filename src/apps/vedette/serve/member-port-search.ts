@@ -47,7 +47,7 @@ export class MemberPortSearch {
       { clock: platform.clock, timers: platform.timers, network },
       {
         topic: 'routing',
-        request: () => ({ passwordTokens: passwords.ownTokens, ...anonymous }),
+        request: () => ({ ...passwords.ownLogin, ...anonymous }),
         onChange: () => this.decide(),
       },
     );

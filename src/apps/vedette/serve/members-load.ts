@@ -7,7 +7,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { joinedSlowLogs } from '../../../member/model/slow-log.js';
-import { passwordHash, passwordToken } from '../../../member/model/users.js';
+import { passwordLogin } from '../../../member/model/users.js';
 import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
 import { PEER_TIMEOUT_MS } from '../../../member/times.js';
 import { partsOf } from '../../../operations/monitoring/reading/member-text.js';
@@ -22,12 +22,9 @@ export async function askMembersLoad(
   passwords: readonly string[],
   reports: readonly Report[],
 ): Promise<MembersLoad> {
-  const { hash } = platform;
-  const hashes = passwords.length === 0 ? [''] : passwords.map((password) => passwordHash(hash, password));
-  const passwordTokens = hashes.map((each) => passwordToken(hash, each));
   const request = {
     groupToken: null,
-    passwordTokens,
+    ...passwordLogin(platform.hash, passwords),
     wantsSecret: false,
     sender: null,
     order: null,
