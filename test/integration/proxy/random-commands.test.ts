@@ -166,8 +166,9 @@ test.each(['vedette', ...ORACLES] as const)(
       relay.breaks = [];
 
       if (proxied.isClosed) {
-        // Only Vedette can tell the proxy that it has not dropped a subscriber itself.
-        const mayBeDropped = engine !== 'vedette' && names.some((name) => /subscribe|tracking on/.test(name));
+        // A subscriber may have missed messages. Only Vedette can tell the proxy that it has not dropped a tracking client itself.
+        const droppable = engine === 'vedette' ? /subscribe/ : /subscribe|tracking on/;
+        const mayBeDropped = names.some((name) => droppable.test(name));
         const mayDoubtState = /multi(?:(?!exec).)*\|(?:select|auth|hello|client (?:setname|no-evict))/.test(
           names.join('|'),
         );
