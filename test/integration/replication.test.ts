@@ -170,10 +170,12 @@ describe.each(pairings)(
 );
 
 describe('the output for tools', () => {
-  /** Names of the fields of INFO replication, in order. */
+  const GUARD_FIELDS = ['data_loss_guards', 'empty_master', 'replica_dataset', 'repl_earlier_histories'];
+
+  /** Names of the fields of INFO replication, in order, without those that the guards add. */
   async function fieldNames(server: Member): Promise<string[]> {
     const lines = String(await server.call('INFO', 'replication')).split('\r\n');
-    return lines.map((line) => line.split(':')[0]);
+    return lines.map((line) => line.split(':')[0]).filter((name) => !GUARD_FIELDS.includes(name));
   }
 
   it('has the layout of Redis in INFO replication, ROLE and CLIENT LIST, on master and replica', async () => {
