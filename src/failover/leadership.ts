@@ -31,6 +31,7 @@ import {
 } from './leadership-steps.js';
 import { Reconfigurations } from './reconfigurations.js';
 import { compareReplicas, rankReplicas, type EligibilityLimits } from './replica-ranking.js';
+import { catchUpMs, drainTimeoutMs, silenceLimitMs } from './switchover-timeouts.js';
 
 /** How long the choice waits for missing INFO replies when one eligible replica has replied. */
 export const FRESH_REPORT_TIMEOUT_MS = 50;
@@ -46,11 +47,6 @@ const MAX_CHOICES = 3;
  */
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
-/** A planned failover is forced when the master has not answered for this time, or for its down-after period. */
-const MAX_SILENCE_MS = 5000;
-/** The limits of the time for which a planned failover stops writes while the replica catches up. */
-const MIN_CATCH_UP_MS = 1000;
-const MAX_CATCH_UP_MS = 5000;
 const NOT_CAUGHT_UP = 'the replica has not caught up with the master in time';
 
 interface RefusedChoice {
@@ -185,7 +181,7 @@ export class Leadership {
       case 'awaiting-promotion':
         return stage.sinceMs + this.#promotionTimeoutMs(facts);
       case 'draining':
-        return stage.sinceMs + this.#drainTimeoutMs(stage, facts);
+        return stage.sinceMs + drainTimeoutMs(facts, this.#isPlanned, stage.offset !== null);
       case 'recording':
         return stage.retryAtMs;
       case 'reconfiguring':
@@ -333,20 +329,9 @@ export class Leadership {
     if (replica !== undefined && stage.offset !== null && replica.offset >= stage.offset) {
       this.#succession = 'promotion';
       this.#stage = { name: 'sending-promotion', sinceMs: nowMs, replica: stage.replica };
-    } else if (nowMs >= stage.sinceMs + this.#drainTimeoutMs(stage, facts)) {
+    } else if (nowMs >= stage.sinceMs + drainTimeoutMs(facts, this.#isPlanned, stage.offset !== null)) {
       this.#abort({ cause: 'promotion-failed', why: 'timeout', text: NOT_CAUGHT_UP }, actions);
     }
-  }
-
-  /** Other sentinels suspect a master whose writes are paused for the whole down-after period. */
-  #catchUpMs({ failoverTimeoutMs, downAfterMs }: LeadershipFacts): number {
-    if (!this.#isPlanned) return failoverTimeoutMs;
-    return Math.min(Math.max(MIN_CATCH_UP_MS, downAfterMs / 2), MAX_CATCH_UP_MS);
-  }
-
-  /** A master that does not reply has failed by the end of the longer time. */
-  #drainTimeoutMs({ offset }: Extract<Stage, { name: 'draining' }>, facts: LeadershipFacts): number {
-    return Math.min(this.#catchUpMs(facts), MAX_CATCH_UP_MS) + (offset === null ? silenceLimitMs(facts) : 0);
   }
 
   #limits(nowMs: number, facts: LeadershipFacts): EligibilityLimits {
@@ -454,7 +439,7 @@ export class Leadership {
     };
     actions.push(
       this.#succession === 'hand-over'
-        ? { do: 'hand-over', replica: stage.replica, timeoutMs: Math.ceil(this.#catchUpMs(facts)) }
+        ? { do: 'hand-over', replica: stage.replica, timeoutMs: Math.ceil(catchUpMs(facts, this.#isPlanned)) }
         : {
             do: 'promote',
             replica: stage.replica,
@@ -514,7 +499,7 @@ export class Leadership {
   #promotionTimeoutMs(facts: LeadershipFacts): number {
     const { failoverTimeoutMs, limits } = facts;
     if (this.#isPlanned && this.#succession === 'hand-over')
-      return this.#catchUpMs(facts) + silenceLimitMs(facts);
+      return catchUpMs(facts, this.#isPlanned) + silenceLimitMs(facts);
     return limits.membersOnly && this.#succession !== 'hand-over'
       ? Math.min(failoverTimeoutMs, DURABLE_PROMOTION_TIMEOUT_MS)
       : failoverTimeoutMs;
@@ -581,10 +566,6 @@ export class Leadership {
       { do: 'give-up', noGoodReplica: reason.cause === 'no-good-replica' },
     );
   }
-}
-
-function silenceLimitMs({ downAfterMs }: LeadershipFacts): number {
-  return Math.min(downAfterMs, MAX_SILENCE_MS);
 }
 
 function isForbidden(error: string): boolean {

@@ -1,0 +1,27 @@
+/** How long a switchover by a sentinel waits for the master and for the replica. Pure. */
+import type { LeadershipFacts } from './leadership-steps.js';
+
+const MAX_SILENCE_MS = 5000;
+const MIN_CATCH_UP_MS = 1000;
+const MAX_CATCH_UP_MS = 5000;
+
+/** A planned failover is forced when the master has not answered for this time. */
+export function silenceLimitMs({ downAfterMs }: LeadershipFacts): number {
+  return Math.min(downAfterMs, MAX_SILENCE_MS);
+}
+
+/**
+ * How long writes stop while the replica catches up. Other sentinels suspect a master whose writes are paused for the whole
+ * down-after period.
+ * @param isPlanned false for COORDINATED, which has the whole failover timeout
+ */
+export function catchUpMs({ failoverTimeoutMs, downAfterMs }: LeadershipFacts, isPlanned: boolean): number {
+  return isPlanned
+    ? Math.min(Math.max(MIN_CATCH_UP_MS, downAfterMs / 2), MAX_CATCH_UP_MS)
+    : failoverTimeoutMs;
+}
+
+/** The same for a fenced master, which refuses writes. One that has not confirmed the fence gets the time to count as silent. */
+export function drainTimeoutMs(facts: LeadershipFacts, isPlanned: boolean, isConfirmed: boolean): number {
+  return Math.min(catchUpMs(facts, isPlanned), MAX_CATCH_UP_MS) + (isConfirmed ? 0 : silenceLimitMs(facts));
+}
