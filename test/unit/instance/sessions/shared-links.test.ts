@@ -158,8 +158,9 @@ it.each([
   else network.drop('proxy', MASTER);
   expect(callAll('GET k')).toEqual(clients.map(() => null));
   world.advance(1000);
-  expect([links.count, links.clientCount]).toEqual([1, 10]);
-  expect(clients[0].call('PUBSUB NUMSUB news')).toEqual(['news', 1]);
+  // The subscriber may have missed messages, so the proxy has disconnected it.
+  expect([links.count, links.clientCount]).toEqual([1, 9]);
+  expect(clients[0].call('PUBSUB NUMSUB news')).toEqual(['news', 0]);
   clients[0].call('RPUSH list a');
   world.advance(50);
   expect(blocked.replies).toEqual([['list', 'a']]);
