@@ -141,7 +141,10 @@ describe('in front of Redis', () => {
     const { group, port } = await start();
     const [master] = group.servers;
     const client = new RawClient(port);
-    expect(await client.pipeline('SET a 1', 'WAIT 1 0')).toEqual(['OK', 1]);
+    // Another client writes, because a crash disconnects one that has written just before it.
+    await master.call('SET', 'a', '1');
+    await expect.poll(() => group.servers[1].call('GET', 'a'), PATIENTLY).toBe('1');
+    expect(await client.call('GET a')).toBe('1');
     await master.call('CLIENT', 'PAUSE', '100000', 'WRITE');
     client.send('INCR b', 'GET a', 'MULTI', 'INCR b', 'EXEC', 'GET a');
     // The sentinels' hellos are blocked too.

@@ -19,9 +19,10 @@ function renumbered(isSwapped: boolean): (seed: string) => Plan {
   return (seed) => ({ ...clusterScenario(seed, [fault], { persistence: 'aof-always' }), hasHostnames: true });
 }
 
+/** The guards would keep the data and replace the master too, and so hide the mutations. */
 function masterWithNewId(seed: string): Plan {
   const trial = at(0, 500, { kind: 'new-identity', target: ACTIVE_MASTER, returnMs: 100 });
-  return { ...clusterScenario(seed, []), chaosMs: 1000, trials: [trial] };
+  return { ...clusterScenario(seed, []), chaosMs: 1000, trials: [trial], unguarded: 'all' };
 }
 
 /** No client sends WAIT, because the mutation breaks that promise too. */
