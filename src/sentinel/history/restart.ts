@@ -57,6 +57,8 @@ export function hasMoreThan(
   // Each has writes that the other lacks, so only a master that lacks most keys is replaced.
   const isLate = dataset.uptimeMs + LATE_START_MS < master.uptimeMs && !master.isUnchanged;
   if (isLate && 2 * master.keys.total >= dataset.keys.total) return false;
+  // A guarded replica knows where its file came from, and refuses the master itself.
+  if (isLate && dataset.isGuarded && !dataset.isMaster) return false;
 
   if (loaded.keys.total === 0) return dataset.keys.total > 0 && (lagMs === null || before.keys.total > 0);
   // A server that was promoted meanwhile has gone on from its position under an id of its own.

@@ -204,6 +204,12 @@ describe('a replica has more than its restarted master', () => {
       server({ uptimeMs: 0 }, { link: 'none' }),
       false,
     ],
+    [
+      'that has served before a guarded replica started',
+      restart({ keys: keys(0) }),
+      server({ uptimeMs: 0, isGuarded: true }, { link: 'none' }),
+      false,
+    ],
     ['that is another server', restart({ hasAof: true, keys: keys(5000) }, true), server({}), true],
     ['that it has copied', restart({ keys: keys(0) }), server({ ids: ['x'] }, { link: 'up' }), false],
   ])('%s', (_, master, replica, hasMore) => {
