@@ -110,7 +110,8 @@ export class MasterSwitcher {
       master.durable = master.reportAsReplica = promoted.durable;
     }
     master.dataset = promoted?.dataset ?? null;
-    master.record = promoted?.record ?? null;
+    // A server that was down for this sentinel has restarted before its promotion, which is no loss of the new master.
+    master.record = promoted === null || promoted.suspected ? null : promoted.record;
     master.identifiedSinceMs = promoted?.identifiedSinceMs ?? null;
     master.claim = null;
     master.infoAsked = 0;
