@@ -25,9 +25,9 @@ export interface LedReplica extends ReplicaFacts {
   /** It reports the promoted replica as its master, and whether that link is up. */
   readonly followsPromoted: boolean;
   readonly masterLinkUp: boolean;
-  /** Its next INFO will show whether it may get an order. */
+  /** Its next INFO will show whether it may get REPLICAOF. */
   readonly isAwaited?: boolean;
-  /** It must get no order, because that could destroy data. */
+  /** It must not get REPLICAOF, because that could destroy data. */
   readonly isLeftAlone?: boolean;
 }
 
