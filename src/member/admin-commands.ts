@@ -7,7 +7,6 @@ import { listChanges } from './access/listing.js';
 import type { SecretController } from './access/secret-controller.js';
 import type { ServerLink } from './access/server-link.js';
 import type { Admitter } from './admission/admitter.js';
-import { decideFormation } from './decisions/formation.js';
 import { refusalOfLoss } from './decisions/accept-loss.js';
 import { decideForcing } from './decisions/forced-layout.js';
 import { GroupView } from './decisions/group-view.js';
@@ -16,10 +15,8 @@ import type { Folder } from './directory/folder.js';
 import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
 import { layoutRequestShape, shardIdShape } from './model/layout.js';
 import { serverName } from './model/member-list.js';
-import { wordsOf } from './model/note-kinds.js';
 import { sentenceOf, type Report } from './model/report.js';
 import { parseSlots } from './model/slot-ranges.js';
-import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
@@ -30,7 +27,6 @@ export interface AdminContext {
   readonly report: Report;
   readonly isRunning: boolean;
   readonly servers: Servers;
-  readonly moveIn: MoveIn | null;
   readonly log: Logger;
   readonly folder: Folder;
   readonly ledger: Ledger;
@@ -81,10 +77,6 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
         return done('this member has not contacted all other members yet; try again');
       return acceptLoss(context, groupView, request, done);
     }
-    case 'inspect-source':
-    case 'take-over':
-    case 'take-over-unfenced':
-      return executeAtSource(context, order, done);
   }
 }
 
@@ -144,18 +136,4 @@ function acceptLoss(
 function proveLead(link: ServerLink | null, done: AdminCallback): void {
   if (link === null) return done('this member has no server');
   link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
-}
-
-function executeAtSource(
-  { report, moveIn, folder, peers }: AdminContext,
-  order: Order,
-  done: AdminCallback,
-): void {
-  if (moveIn === null || folder.state.hasMovedIn)
-    return done('this member is not replicating from a source (--replicate-from)');
-  if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
-  const formation = decideFormation(report, peers.contacts, () => '');
-  if (formation.kind === 'wait')
-    return done(`the group could not be formed. ${formation.notes.map(wordsOf).join(' ')}`);
-  moveIn.takeOver(order === 'take-over', done);
 }

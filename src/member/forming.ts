@@ -13,7 +13,6 @@ import { isSharded } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import { hasData, type Report } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
-import type { MoveIn } from './move-in.js';
 import type { Peers } from './peers/peers.js';
 import type { Visitors } from './peers/visitors.js';
 import type { Repair } from './repair/repair.js';
@@ -31,15 +30,12 @@ interface FormingContext {
 }
 
 interface FormingOwner {
-  createMoveIn(source: NonNullable<MemberSettings['source']>): MoveIn;
   onConflict(error: ServeError): void;
 }
 
 export class Forming {
   /** The members with which this one agrees to found a group. */
   roster: string | null = null;
-  /** Follows the server of `--replicate-from`, until a controller takes over. */
-  moveIn: MoveIn | null = null;
   private ending: Timer | null = null;
 
   constructor(
@@ -79,24 +75,14 @@ export class Forming {
 
   private follow(formation: Formation): readonly Note[] {
     const { machine, settings, folder, log, onChange } = this.context;
-    const { self, list, source } = settings;
+    const { self, list } = settings;
     const announce = (text: string) => (): void => {
       log.notice(text);
       onChange();
     };
     switch (formation.kind) {
       case 'wait':
-        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.reconcile()])];
-      case 'move-in':
-        if (formation.follower !== self || source === null)
-          return [
-            {
-              kind: 'information',
-              text: `The other members will synchronize from ${formation.follower} after the cutover.`,
-            },
-          ];
-        this.moveIn ??= this.owner.createMoveIn(source);
-        return [this.moveIn.reconcile()];
+        return formation.notes;
       case 'found': {
         const layout =
           list.shardCount !== undefined
@@ -127,7 +113,7 @@ export class Forming {
 }
 
 /** @throws ServeError if the folder does not fit the settings */
-export function checkFolder(folder: Folder, { list, directory, source }: MemberSettings): void {
+export function checkFolder(folder: Folder, { list, directory }: MemberSettings): void {
   const { group } = folder.state;
   const refuse = (problem: string): never => {
     throw new ServeError('BAD_FOLDER', `the directory ${directory} ${problem}`);
@@ -150,10 +136,5 @@ export function checkFolder(folder: Folder, { list, directory, source }: MemberS
   if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
     refuse(
       "has data. A new cluster needs empty directories, and a cluster node's directory cannot start a group.",
-    );
-  const hasFollowed = folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
-  if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
-    refuse(
-      `holds a replica of a server that may have later writes. Give --replicate-from until the cutover. If that server is lost, remove ${folder.configPath('server')}.`,
     );
 }

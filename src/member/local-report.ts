@@ -60,7 +60,7 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
     memory: machineMemoryOf(settings, parts.ledger),
     group: state.group,
     roster: folder.pending === null ? parts.forming.roster : null,
-    hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
+    hasSource: folder.hasUnfinishedCopy,
     passwordHashes: parts.passwords.ownHashes,
     passwordVerifiers: parts.passwords.ownVerifiers,
     phase:

@@ -11,7 +11,6 @@ import { MEMBER_DIRECTORY } from '../instance/launch/member-files.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
-import { invariant } from '../failover/durable/invariant.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
 import { flagLinesOf } from './access/config-files.js';
@@ -39,7 +38,6 @@ import { noteOf, type Group, type Report, type Trouble } from './model/report.js
 import { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
-import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
 import { executeAdminCommand, LOSSY_COMMANDS, type AdminContext } from './admin-commands.js';
 import { namesToAsk } from './decisions/watched-members.js';
@@ -190,14 +188,7 @@ export class Member {
     });
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
-      {
-        createMoveIn: (source) => {
-          const { single } = this.servers;
-          invariant(single !== null, 'a member with --shards follows no source');
-          return new MoveIn(single.context, source, single.access);
-        },
-        onConflict: (error) => this.stop(error),
-      },
+      { onConflict: (error) => this.stop(error) },
     );
     const { addresses, forming, notes, exchange, servers } = this;
     this.parts = {
@@ -311,7 +302,7 @@ export class Member {
       this.peers.watch([]);
       this.ledger.close(() => this.onEnd(error));
     };
-    (this.forming.moveIn ?? this.servers).stop(finish);
+    this.servers.stop(finish);
   }
 
   private peersOwner(): PeersOwner {
@@ -366,7 +357,6 @@ export class Member {
     const { supervisors } = this.servers;
     this.peers.heartbeat();
     this.admitter.ownPlaces.heartbeat();
-    this.forming.moveIn?.server.heartbeat();
     const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     // Files and measurements change without an event.
@@ -406,8 +396,7 @@ export class Member {
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    for (const { access, server } of this.servers.supervisors)
-      access.attach(server ?? this.forming.moveIn?.server ?? null);
+    for (const { access, server } of this.servers.supervisors) access.attach(server);
     const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
     // A server's clock must be right before the administrator lets it serve.
     if (groupView !== null)
@@ -469,7 +458,7 @@ export class Member {
 
   /** Starts the parts, when the member is admitted. */
   private begin(groupView: GroupView): void {
-    const { folder, settings, admitter } = this;
+    const { admitter } = this;
     const isHeldBack = this.departure.holdsBack(groupView);
     if (!admitter.admits(groupView))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
@@ -479,9 +468,6 @@ export class Member {
     // A server that the group has removed meanwhile must not start.
     if (this.servers.layouts?.adopt(groupView) === true) return;
     this.passwords.learn(groupView);
-    this.forming.moveIn = null;
-    if (settings.source !== null && !folder.state.hasMovedIn)
-      this.log.warning('--replicate-from is ignored, because the group is formed.');
     this.servers.begin(groupView.group);
     this.schedule.onEvent();
   }
@@ -525,7 +511,6 @@ export class Member {
       report,
       secretController,
       admitter,
-      moveIn: this.forming.moveIn,
       isRunning: this.phase === 'running',
     };
   }

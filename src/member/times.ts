@@ -153,12 +153,6 @@ export const MIN_QUARANTINE_MS = 60_000;
 export const STOP_LIMIT_MS = 25_000;
 /** The member's own server answers a command within this time. */
 export const COMMAND_TIMEOUT_MS = 3000;
-/** The source of `--replicate-from` may be busy and far away. */
-export const SOURCE_TIMEOUT_MS = 5000;
-/** A cutover checks its progress this often, because writers wait. */
-export const CUTOVER_POLL_MS = 20;
-/** A cutover is undone if the last writes of the source do not arrive in this time. */
-export const CUTOVER_TIMEOUT_MS = 15_000;
 /** The server names a command that it is stuck in after this time, however long the timeout is. */
 export const LONGEST_WATCHDOG_PERIOD_MS = 2000;
 /** A member checks this often whether its server is busy. The master must know within the 1.5 s for which a replica may be silent. */

@@ -14,6 +14,10 @@ beforeAll(async () => {
 type LaterPart = 'package' | 'clientExports' | 'sites' | 'status' | 'chart';
 type Recorded = Omit<InterfaceDescription, LaterPart> & Partial<Pick<InterfaceDescription, LaterPart>>;
 
+/** `vedette migrate` has replaced these. docs/upgrade.md has the step. */
+const REMOVED_OPTIONS =
+  /^vedette (group take-over |serve (--source-|VEDETTE_SOURCE_)|.*(--replicate-from|VEDETTE_REPLICATE_FROM)$)/;
+
 const pathOf = (release: string): string => join(import.meta.dirname, release, 'interface.json');
 
 describe.each(RELEASES.filter((name) => existsSync(pathOf(name))))(
@@ -62,7 +66,7 @@ describe.each(RELEASES.filter((name) => existsSync(pathOf(name))))(
       const lost = Object.entries(released.executables).flatMap(([command, options]) =>
         missing(options, present.executables[command]).map((option) => `${command} ${option}`),
       );
-      expect(lost).toEqual([]);
+      expect(lost.filter((option) => !REMOVED_OPTIONS.test(option))).toEqual([]);
     });
 
     const { package: manifest, sites, status, chart } = released;

@@ -4,9 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, type RedisOptions } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/index.js';
 import { makeLocalCertificates } from '../../src/base/platform/node/certificates/local-certificates.js';
-import { MemberPool } from '../../src/apps/topologies/member-pool.js';
 import {
   clientAt,
   formed,
@@ -17,10 +15,9 @@ import {
   whileCounting,
 } from '../support/counting-client.js';
 import { codeBlocks } from '../support/documentation.js';
-import { needs } from '../support/programs.js';
 import type { ServedMembers } from '../support/served-members.mjs';
 import { missingLines, outputOf } from '../support/shown-output.js';
-import { pauseWriter, SteadyWriter } from '../support/steady-writer.js';
+import { SteadyWriter } from '../support/steady-writer.js';
 
 const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/reference/member.md', 'docs/sharding.md'];
 const PATIENTLY = { timeout: 90_000, interval: 100 };
@@ -104,38 +101,6 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     expect(await members.run(...command)).toSatisfy(succeedsAs('accept-loss'));
     await members.untilReady(4, 5, 6);
     expect(await clientAt(members, master).get('counter')).toBe(count);
-  });
-
-  test('a team moves in from Redis without losing a write', async () => {
-    needs('redis');
-    const pool = new MemberPool(createNodePlatform());
-    onTestFinished(() => pool.close());
-    const source = await pool.start('stock', ['repl-diskless-sync-delay 0'], { password: 'old' });
-    const members = await newMembers();
-    members.environment.VEDETTE_SOURCE_PASSWORD = 'old';
-    for (const number of THREE)
-      members.start(
-        number,
-        THREE,
-        ...(number === 2 ? ['--replicate-from', `127.0.0.1:${source.address.port}`] : []),
-      );
-    let acknowledged = 0;
-    const writing = (async () => {
-      for (;;) {
-        acknowledged = Number(await source.call('INCR', 'counter'));
-        await pauseWriter();
-      }
-    })().catch((error: unknown) => String(error));
-    await expect
-      .poll(async () => (await members.run('status', members.nameOf(1))).output, PATIENTLY)
-      .toSatisfy((output: string) => shows('following', output));
-    expect(await members.run(...commandOf('take-over', members, 1))).toSatisfy(succeedsAs('take-over'));
-    expect(await writing).toContain('NOREPLICAS');
-    await members.untilReady(...THREE);
-    expect(await clientAt(members, 3).incr('counter')).toBe(acknowledged + 1);
-    const sides = ['--from', `127.0.0.1:${source.address.port}`, '--to', members.nameOf(1)];
-    expect(await members.run('migrate', 'rollback', ...sides, '--yes')).toMatchObject({ status: 0 });
-    expect(await source.call('INCR', 'counter')).toBe(acknowledged + 2);
   });
 
   test('with TLS, the password and the authority change without a restart or an error', async () => {

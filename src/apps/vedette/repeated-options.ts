@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 
 const NAMING_DATA: ReadonlySet<string> = new Set([
   ...['from', 'to', 'to-file', 'until', 'match', 'server', 'name', 'key', 'slot', 'keep', 'out'],
-  ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness', 'replicate-from'],
+  ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness'],
 ]);
 
 /** Makes a command and its subcommands refuse two different values of such an option, unless it collects its values. */

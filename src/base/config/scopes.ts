@@ -29,7 +29,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   aclfile: '`user` lines',
   masterauth: '--password-file',
   masteruser: '--password-file',
-  replicaof: '--replicate-from',
+  replicaof: '--members',
   'replica-announce-ip': '--members',
   'replica-announce-port': '--members',
   'min-replicas-to-acknowledge': '--members',

@@ -74,7 +74,7 @@ function wayForArguments(client: Client, { fullName }: Command, request: Request
     case 'slaveof':
       return request.isWord(1, 'no')
         ? null
-        : 'The members choose their master. To change it, send FAILOVER. To copy another server, start a new group with --replicate-from.';
+        : 'The members choose their master. To change it, send FAILOVER. To copy another server, use vedette migrate.';
     case 'failover':
       return config.values['min-replicas-to-acknowledge'] > 0
         ? null

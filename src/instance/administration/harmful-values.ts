@@ -6,7 +6,7 @@ const KB = 1024;
 const MB = 1024 * KB;
 const REPLICAS_OF_SHARD = 2;
 
-/** A take-over stops the writes of its source with this setting, because no master has so many replicas. The source may be a group. */
+/** A cutover stops the writes of its source with this setting, because no master has so many replicas. The source may be a group. */
 export const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10'];
 
 /** Returns the harm and the right way, or null. It gets all values as they would be after the command. */

@@ -20,7 +20,7 @@ import {
   type PortKind,
 } from '../model/member-list.js';
 import { bufferLines, NO_EVICTION } from '../model/memory-budget.js';
-import type { MemberSettings, Source } from '../model/settings.js';
+import type { MemberSettings } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
   DEFAULT_BUSY_TIMEOUT_MS,
@@ -39,8 +39,7 @@ export interface ConfigurationFacts {
 
 export type ServerRole =
   | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
-  | { readonly kind: 'node'; readonly admitsUnproven: boolean }
-  | { readonly kind: 'follower'; readonly source: Source };
+  | { readonly kind: 'node'; readonly admitsUnproven: boolean };
 
 export function serverLines(facts: ConfigurationFacts, role: ServerRole): string[] {
   const { settings, users, passwordHashes } = facts;
@@ -69,9 +68,8 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     'appendonly yes',
     ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
-    ...(role.kind === 'follower'
-      ? followerLines(role.source)
-      : [...memberLines(facts), ...roleLines(facts, role)]),
+    ...memberLines(facts),
+    ...roleLines(facts, role),
   ];
 }
 
@@ -89,18 +87,6 @@ function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): s
   ];
 }
 
-function followerLines({ address, credentials: { username, password }, usesTls }: Source): string[] {
-  return [
-    `replicaof ${word(address.host)} ${address.port}`,
-    // The sentinels of the source must not promote this server.
-    'replica-priority 0',
-    'replica-announced no',
-    `tls-replication ${usesTls ? 'yes' : 'no'}`,
-    ...(username === undefined ? [] : [`masteruser ${asWord(username)}`]),
-    ...(password === undefined ? [] : [`masterauth ${asWord(password)}`]),
-  ];
-}
-
 function memberLines({ settings, users }: ConfigurationFacts): string[] {
   const { username, password } = users.loginOf('replica');
   return [
@@ -114,10 +100,7 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
   ];
 }
 
-function roleLines(
-  { settings, users }: ConfigurationFacts,
-  role: Exclude<ServerRole, { kind: 'follower' }>,
-): string[] {
+function roleLines({ settings, users }: ConfigurationFacts, role: ServerRole): string[] {
   if (role.kind === 'member') {
     const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
     const peers = dataMembers(settings.list).filter((name) => name !== settings.self);

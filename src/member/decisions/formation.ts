@@ -17,8 +17,6 @@ export type Formation =
   /** All members agree, and each is to report this roster. The founder has to wait until they do. */
   | { readonly kind: 'agree'; readonly roster: string }
   | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
-  /** This member is to follow the server of `--replicate-from`, or another one does. */
-  | { readonly kind: 'move-in'; readonly follower: MemberName }
   | { readonly kind: 'join'; readonly group: Group; readonly secret: string; readonly keyring?: Keyring }
   | { readonly kind: 'conflict'; readonly reason: string };
 
@@ -46,11 +44,20 @@ export function decideFormation(
       : { kind: 'wait', notes: [{ kind: 'problem', text: reason }] };
   }
   const founder = withData.at(0) ?? sorted.find(({ hasSource }) => hasSource) ?? sorted[0];
-  if (founder.hasSource) return { kind: 'move-in', follower: founder.name };
+  if (founder.hasSource) return { kind: 'wait', notes: [unfinishedCopy(founder.name)] };
   const runs = reports.map(({ name, runId }) => `${name} ${runId}`).sort();
   const roster = digest([founder.name, ...runs].join());
   const isAgreed = reports.every((report) => report === own || report.roster === roster);
   return founder === own && isAgreed ? { kind: 'found', roster, reports } : { kind: 'agree', roster };
+}
+
+function unfinishedCopy(name: MemberName): Note {
+  return {
+    kind: 'problem',
+    text: `${name} has a replica's copy of a server that may have later writes.`,
+    detail:
+      'If that server runs, restart this member with an empty directory, and use `vedette migrate`. If it is lost, remove member/server.conf from the directory, and the group forms from this copy.',
+  };
 }
 
 /** Null if no other member has a group. */

@@ -44,7 +44,7 @@ export interface MemberState {
   readonly group: Group | null;
   /** This member has founded the group, and its server has not led yet. */
   readonly isFounding: boolean;
-  /** The move of `--replicate-from` has ended, so the flag is ignored. */
+  /** An earlier release has completed its copy of another server in this directory. */
   readonly hasMovedIn: boolean;
   /** All members of the list have listed this one. Only then does a list without it mean that it has to leave. */
   readonly wasListed: boolean;
@@ -109,6 +109,12 @@ export class Folder extends ServerFiles {
         `the directory ${settings.directory} cannot be used: ${systemErrorText(error)}`,
       );
     }
+  }
+
+  /** The data are a replica's copy of a server outside the group, which may have later writes. */
+  get hasUnfinishedCopy(): boolean {
+    if (this.state.group !== null || this.state.hasMovedIn || !this.hasLog) return false;
+    return this.savedConfig('server').some(([first]) => first === 'replicaof');
   }
 
   get keyring(): Keyring {

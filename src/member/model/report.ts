@@ -295,7 +295,7 @@ export const reportShape = v.object({
   roster: v.nullable(hex),
   /** The member can vote in this job alone. Absent if its directory still has a vote from the other one. */
   onlyJob: v.optional(v.picklist(['copy', 'witness'])),
-  /** The member has `--replicate-from`, and the move has not ended. */
+  /** The member has no group, and its data are a replica's copy of a server that may have later writes. */
   hasSource: v.boolean(),
   /** The SHA-256 of each password in this member's own settings. */
   passwordHashes: v.array(hex),

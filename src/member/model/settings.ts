@@ -1,5 +1,4 @@
 /** The operator's settings of a member. They may change between starts; the state is in the folder (folder.ts). */
-import type { HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import type { LogFormat, Logger, LogLevel } from '../../base/log/logger.js';
 import type { Network, Platform } from '../../base/platform/platform.js';
@@ -77,7 +76,6 @@ export interface MemberSettings extends AccessSettings {
     readonly authority: string;
   } | null;
   readonly config: OperatorConfig;
-  readonly source: Source | null;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
 }
@@ -95,14 +93,6 @@ export interface OperatorConfig {
   readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
   readonly hasOutputLimits?: boolean;
-}
-
-/** The server of `--replicate-from`. */
-export interface Source {
-  readonly address: HostAndPort;
-  readonly credentials: Credentials;
-  readonly usesTls: boolean;
-  readonly network: Network;
 }
 
 export type PartKind = 'server' | 'sentinel';

@@ -42,9 +42,6 @@ export const MACHINE_HEARTBEAT = '';
 const TOPICS = ['report', 'routing', 'nothing'] as const;
 export type Topic = (typeof TOPICS)[number];
 const ORDERS = [
-  'take-over',
-  'take-over-unfenced',
-  'inspect-source',
   'accept-loss',
   'separate',
   'rotate-secret',
@@ -124,15 +121,10 @@ export interface PeerAnswer {
   readonly waits?: readonly ProxyWaits[];
   /** The result of the order `list-changes`. */
   readonly changes?: readonly ListedChange[];
-  /** The result of the order `inspect-source`, as sentences. */
-  readonly remarks?: readonly string[];
 }
 
 /** Takes the reason against an order, or null and the order's results. */
-export type AdminCallback = (
-  refusal: string | null,
-  results?: Pick<PeerAnswer, 'changes' | 'remarks'>,
-) => void;
+export type AdminCallback = (refusal: string | null, results?: Pick<PeerAnswer, 'changes'>) => void;
 
 const waitsShape: Shape<ProxyWaits> = v.object({
   id: hex,
@@ -185,7 +177,6 @@ export const answerShape: Shape<SentAnswer> = v.object({
   changes: v.optional(
     v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
   ),
-  remarks: v.optional(v.array(v.string())),
 });
 
 /** Only the offset of a member without `--shards` travels apart from its report. */

@@ -17,7 +17,7 @@ const OF_SEVERAL: readonly FindingCode[] = ['shared-host', 'open-slot'];
 
 /** The migration that the headline shows in place of the health, unless something else is wrong. */
 export function shownMigration({ migration, health }: Status): MigrationStatus | undefined {
-  return health === 'healthy' || migration?.phase === 'replicating' ? migration : undefined;
+  return health === 'healthy' ? migration : undefined;
 }
 
 /** The one cause that the headline names. Beside the health `healthy` it is a warning. */

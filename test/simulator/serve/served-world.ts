@@ -1,6 +1,5 @@
 /** Members of `vedette serve` on virtual machines. Each machine runs the member's process, and the parts that it starts. */
 import { ClientConnection } from '../../../src/client/connection.js';
-import { credentialsFromText } from '../../../src/client/credentials.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';
 import { isError } from '../../../src/base/platform/is-error.js';
@@ -72,8 +71,6 @@ export interface ServedOptions {
   /** By default as for the flag: 30 s with `watchesMachines`, and none without. */
   readonly busyTimeoutMs?: number;
   readonly directives?: readonly string[];
-  /** The machine of `--replicate-from`. */
-  readonly source?: string;
 }
 
 /** One machine, and the latest process of its member. */
@@ -337,7 +334,7 @@ export class ServedWorld {
 
   private settingsOf(host: string, machine: ServedMachine): MemberSettings {
     const { options, process } = machine;
-    const { source, directives = [] } = options;
+    const { directives = [] } = options;
     process.host.disk.put(CONFIG_PATH, `${directives.join('\n')}\n`);
     const valueOf = (name: string): string | undefined =>
       directives.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1);
@@ -370,15 +367,6 @@ export class ServedWorld {
         oldLogFile: logName,
         manifestFile: `${valueOf('appenddirname') ?? 'appendonlydir'}/${logName}.manifest`,
       },
-      source:
-        source === undefined
-          ? null
-          : {
-              address: { host: source, port: 6379 },
-              credentials: credentialsFromText(undefined, undefined),
-              usesTls: false,
-              network: process.network,
-            },
       logLevel: this.logLevel,
       logFormat: 'redis',
     };

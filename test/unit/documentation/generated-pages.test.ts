@@ -45,7 +45,11 @@ test('each flag that a program declares is in the reference', () => {
 });
 
 test('each environment variable is in the reference', () => {
-  const pages = [COMMANDS, textOf('docs/reference/control.md#variables'), ...INTERNAL_NAMES].join(' ');
+  // `vedette serve` only refuses this one.
+  const refused = 'VEDETTE_REPLICATE_FROM';
+  const pages = [COMMANDS, textOf('docs/reference/control.md#variables'), refused, ...INTERNAL_NAMES].join(
+    ' ',
+  );
   expect(missing(sourcesIn('src'), /\b(?:VEDETTE|REDISCLI)_[A-Z0-9_]*[A-Z]\b/g, pages)).toEqual([]);
 });
 

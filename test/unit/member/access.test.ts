@@ -5,9 +5,12 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { KeyspaceEvents } from '../../../src/base/config/keyspace-events.js';
 import { accessOfSource } from '../../../src/operations/migration/source/access.js';
-import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
-import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
-import { startSimulatedService } from '../../simulator/world/simulated-service.js';
+import {
+  DIRECTORY,
+  PASSWORD,
+  type ServedOptions,
+  type ServedWorld,
+} from '../../simulator/serve/served-world.js';
 import { SEED } from '../../support/fixed-seeds.js';
 import { modelOfRule, ruleSteps } from '../../support/ledgers.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
@@ -518,35 +521,7 @@ describe('a password that the group has given up', () => {
   });
 });
 
-test('a take-over brings the users and settings of the source, unless the file has them', () => {
-  const world = new ServedWorld();
-  const process = world.virtualWorld.createProcess('old/plain', { host: 'old', directory: DIRECTORY });
-  const lines = [
-    'user shop on >word ~* +@all (+get ~x)',
-    'user both on >source',
-    `${EVENTS} Ex`,
-    'timeout 50',
-    'appendfsync always',
-  ];
-  process.host.disk.put('/plain.conf', [...basicServerLines(null), ...lines, ''].join('\n'));
-  const ignore = (): void => undefined;
-  startSimulatedService(
-    process,
-    { kind: 'server', path: '/plain.conf', level: 'nothing' },
-    { onComposed: ignore, onReady: ignore, onFailure: expect.unreachable },
-  );
-  for (const host of THREE.members)
-    world.start(host, { ...THREE, source: 'old', directives: ['user both on >file', 'timeout 60'] });
-  world.advance(3000);
-  expect(world.order('a', 'take-over')).toBeNull();
-  untilReady(world, THREE.members);
-  world.loseDisk('a');
-  expect([login(world, 'b', 'shop', 'word'), login(world, 'b', 'both', 'file')]).toEqual(['OK', 'OK']);
-  expect([setting(world, 'c', EVENTS), setting(world, 'c', 'timeout')]).toEqual(['xE', '60']);
-  expect(setting(world, 'c', 'appendfsync')).toBe('always');
-});
-
-test('a take-over says that the source hides whether it sends events of new keys', () => {
+test('a migration says that the source hides whether it sends events of new keys', () => {
   const remarksOn = (letters: string): readonly string[] =>
     accessOfSource([[], [EVENTS, letters]], []).remarks;
   expect([remarksOn('AKE'), remarksOn('xE')]).toEqual([[expect.stringContaining('letter n')], []]);

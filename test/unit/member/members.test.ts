@@ -6,7 +6,6 @@ import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-w
 import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
 import { startSimulatedService } from '../../simulator/world/simulated-service.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
-import { runVedetteIn } from '../../support/virtual-commands.js';
 
 /** Starts a plain server on a machine, with its files in the folder of a member. */
 function startPlainServer(world: ServedWorld, host: string, ...lines: string[]): void {
@@ -100,80 +99,6 @@ describe('a formation', () => {
     world.advance(3000);
     expect(world.notesOf('a')).toEqual([expect.stringMatching(note)]);
     expect(world.masters).toEqual([]);
-  });
-
-  test('says that it has no link to the source, and forms no group from a copy that was not taken over', () => {
-    const world = new ServedWorld();
-    world.start('a', { ...THREE, source: 'old' });
-    for (const host of ['b', 'c']) world.start(host, THREE);
-    world.advance(1000);
-    expect(world.notesOf('a')).toEqual([expect.stringContaining('Waiting for a link to old:6379')]);
-    startPlainServer(world, 'old');
-    world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS);
-    world.kill('a');
-    world.start('a', THREE);
-    expect(world.machine('a').failure?.message).toContain('Give --replicate-from');
-  });
-
-  test('refuses a take-over of more data than maxmemory, and leaves the source writable', () => {
-    const world = new ServedWorld();
-    startPlainServer(world, 'old', 'maxmemory-policy allkeys-lru');
-    const old = connect(world, 'old');
-    world.start('a', { members: ['a'], source: 'old', directives: ['maxmemory 4mb'] });
-    world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS);
-    old('SETRANGE', 'large', '5000000', 'x');
-    world.advance(100);
-    expect(world.order('a', 'take-over')).toContain('maxmemory is 4 MB');
-    expect(old('INCR', 'n')).toBe(1);
-  });
-
-  test('refuses a take-over from one shard of a cluster', () => {
-    const world = new ServedWorld();
-    for (const [index, host] of ['old', 'other'].entries()) {
-      startPlainServer(world, host, 'cluster-enabled yes');
-      connect(world, host)('CLUSTER', 'ADDSLOTS', String(index));
-    }
-    connect(world, 'old')('CLUSTER', 'MEET', world.virtualWorld.host('other').address, '6379');
-    world.advance(2000);
-    world.start('a', { members: ['a'], source: 'old' });
-    world.until(() => world.notesOf('a').join().includes('one node of a cluster'), LIMIT_MS);
-    expect(world.order('a', 'take-over')).toContain('vedette migrate');
-  });
-
-  test('fences the replicas of the source at a take-over, and not itself', () => {
-    const world = new ServedWorld();
-    startPlainServer(world, 'old');
-    startPlainServer(world, 'spare', 'replicaof old 6379');
-    world.start('a', { members: ['a'], source: 'old' });
-    world.advance(3000);
-    expect(world.order('a', 'take-over')).toBeNull();
-    const spare = connect(world, 'spare');
-    spare('REPLICAOF', 'NO', 'ONE');
-    untilReady(world, ['a']);
-    expect([spare('INCR', 'n'), call(world, 'a', 'INCR', 'n')]).toEqual(['NOREPLICAS', 1]);
-  });
-
-  test('follows a running server, has all its writes after the take-over, and can roll back after a failover', async () => {
-    const world = new ServedWorld();
-    startPlainServer(world, 'old');
-    const old = connect(world, 'old');
-    old('INCR', 'n');
-    for (const host of THREE.members) world.start(host, { ...THREE, source: 'old' });
-    world.advance(3000);
-    expect(world.notesOf('a')).toEqual([expect.stringContaining('vedette group take-over a:6379')]);
-    expect(world.order('b', 'take-over')).toMatch(/not replicating from a source/);
-    expect(old('INCR', 'n')).toBe(2);
-    expect(world.order('a', 'take-over')).toBeNull();
-    expect(old('INCR', 'n')).toBe('NOREPLICAS');
-    untilReady(world, THREE.members);
-    expect(call(world, 'b', 'INCR', 'n')).toBe(3);
-    world.kill('a');
-    world.start('a');
-    untilReady(world, THREE.members);
-    expect(call(world, 'a', 'INCR', 'n')).toBe(4);
-    const args = ['migrate', 'rollback', '--from', 'old', '--to', `redis://:${PASSWORD}@a`, '--yes'];
-    const { status, output } = await runVedetteIn(world.virtualWorld, args);
-    expect([status, old('INCR', 'n')], output).toEqual([0, 5]);
   });
 });
 

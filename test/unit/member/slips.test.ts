@@ -96,7 +96,7 @@ test('harmless changes are accepted, and the group still fails over', () => {
   world.until(() => named() !== 'a:6379', 10_000);
 });
 
-test('a take-over can stop the writes of a group, and allow them again', () => {
+test('a cutover can stop the writes of a group, and allow them again', () => {
   const world = formed({ members: ['a'] });
   expect(call(world, 'a', 'CONFIG', 'SET', ...FENCE)).toBe('OK');
   expect(world.serverOf('a')?.server.config.values['min-replicas-to-write']).toBeGreaterThan(0);

@@ -2,37 +2,13 @@
 import { delay } from '../../../base/platform/delay.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import { hasData, type Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 
 const CHECK_MS = 200;
 /** The other members have to copy the data first. */
 const LIMIT_MS = 600_000;
-
-/** @throws ServeError */
-export async function takeOver(
-  access: MemberAccess,
-  screen: Screen,
-  member: MemberName,
-  { areWritersStopped, isDryRun }: { readonly areWritersStopped: boolean; readonly isDryRun: boolean },
-): Promise<void> {
-  const reports = await access.askAll(member);
-  const follower = reports.find((report) => report.hasSource && hasData(report))?.name ?? member;
-  const isEarlierRelease = reports.find(({ name }) => name === follower)?.access === undefined;
-  const { remarks = [] } = isEarlierRelease
-    ? { remarks: [`${follower} runs an earlier release, which does not copy users or settings.`] }
-    : await access.request(follower, 'inspect-source');
-  for (const remark of remarks) screen.line(remark);
-  if (isDryRun) return screen.line('Nothing has changed.');
-  const outcome = await access.request(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
-  screen.line(
-    `${follower} has all writes of the source${areWritersStopped ? '' : ', which refuses further ones'}.`,
-  );
-  for (const remark of outcome.remarks ?? []) screen.line(remark);
-  await untilReport(access, follower, ({ isReady }) => isReady);
-  screen.line('The group is ready for clients.');
-}
 
 /** @throws ServeError */
 export async function separate(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {

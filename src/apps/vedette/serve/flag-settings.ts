@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { readSecrets } from '../../vedette-cli/logins.js';
 import { PasswordFileError } from '../../vedette-cli/password-file.js';
-import { parseAddress } from '../../../client/address.js';
 import { credentialsFromText } from '../../../client/credentials.js';
 import { watchFiles } from '../../../client/watched-files.js';
 import { loadConfig, type LoadedLines } from '../../../base/config/config-file.js';
@@ -41,7 +40,6 @@ import type {
   Machine,
   MemberSettings,
   OperatorConfig,
-  Source,
 } from '../../../member/model/settings.js';
 import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../../member/times.js';
 import { listenTlsFor } from '../listen-tls.js';
@@ -235,7 +233,6 @@ export function memberSettings(
         ? null
         : { certificate: absolute(cert), key: absolute(certKey), authority: absolute(cacert) },
     config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config), flags),
-    source: access.list.witnesses.includes(self) ? null : sourceOf(machine, flags),
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,
   };
@@ -248,30 +245,6 @@ function machineAddressesOf(access: AccessSettings): string[] {
   return bindHostsOf(access)
     .flatMap((host) => (isWildcard(host) ? inFamilyOf(host) : [host]))
     .sort();
-}
-
-function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
-  const { platform, network } = machine;
-  if (flags.replicateFrom === undefined) return null;
-  const usesTls = flags.sourceTls === true;
-  if (flags.cluster === true || flags.shards !== undefined)
-    refuse(
-      `--replicate-from does not work with ${flags.cluster === true ? '--cluster' : '--shards'}. Start the members without it, and copy the data with \`vedette migrate\`.`,
-    );
-  if (usesTls && flags.cert === undefined)
-    refuse("--source-tls needs --cert, and the source's CA certificate in --cacert");
-  const password =
-    readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, flags.sourcePassword, [
-      'VEDETTE_SOURCE_PASSWORD',
-    ]).at(0) ?? (flags.sourcePasswordFile === undefined ? undefined : '');
-  return {
-    address:
-      parseAddress(flags.replicateFrom, CLIENT_PORT) ??
-      refuse(`--replicate-from ${flags.replicateFrom} is not HOST:PORT`),
-    credentials: credentialsFromText(flags.sourceUser, password),
-    usesTls,
-    network: usesTls ? network : platform.network,
-  };
 }
 
 function operatorConfig(platform: Platform, path: string | null, flags: ServeFlags): OperatorConfig {

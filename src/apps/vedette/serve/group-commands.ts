@@ -18,7 +18,6 @@ import { orderWords } from '../target-flags.js';
 const DRY_RUN_HELP = 'only show the moves, and check that the data would fit in memory';
 
 interface GroupFlags extends LoginFlags, TlsFlags, ReshardFlags {
-  readonly writersStopped?: true;
   readonly json?: true;
   readonly yes?: true;
   readonly revert?: string;
@@ -53,21 +52,6 @@ export function addGroupCommands(
       const { MemberAccess } = await import('./member-access.js');
       await run(() => recipientAmong(new MemberAccess(platform, flags), names), flags, command);
     });
-
-  add(
-    'take-over',
-    'cut over from --replicate-from: fence the source, and form the group from its data',
-    async (connect, flags) => {
-      const { takeOver } = await import('./admin-commands.js');
-      const { access, member } = await connect();
-      await takeOver(access, screen, member, {
-        areWritersStopped: flags.writersStopped === true,
-        isDryRun: flags.dryRun === true,
-      });
-    },
-  )
-    .option('--writers-stopped', 'all writers are stopped, so do not fence the source')
-    .option('--dry-run', 'only report which users and settings would be copied, and which would not');
 
   add('changes', 'list or revert runtime changes to users and settings', async (connect, flags) => {
     const { changes } = await import('./access-commands.js');

@@ -5,7 +5,7 @@ import type { LogFormat, LogLevel } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../../proxy/settings.js';
 import { CLIENT_PORT, MAX_SHARDS } from '../../../member/model/member-list.js';
-import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
+import { commonLogin, givenAddresses } from '../given-address.js';
 import {
   isNo,
   memorySize,
@@ -54,12 +54,6 @@ export interface ServeFlags {
   readonly backup?: string;
   readonly backupEncryptTo?: string;
   readonly backupKeep?: number;
-  readonly replicateFrom?: string;
-  readonly sourceUser?: string;
-  /** From the URL of `--replicate-from`. */
-  readonly sourcePassword?: string;
-  readonly sourcePasswordFile?: string;
-  readonly sourceTls?: true;
   readonly loglevel: LogLevel;
   readonly logFormat: LogFormat;
 }
@@ -102,6 +96,9 @@ export function addServeCommand(
     ),
   );
   command.action(async (flags: ServeFlags) => {
+    // Unlike an unknown flag, the variable would be ignored, and an empty group would pass for the copy.
+    if ((environment.VEDETTE_REPLICATE_FROM ?? '') !== '')
+      command.error('error: VEDETTE_REPLICATE_FROM is not supported. Unset it, and use `vedette migrate`.');
     // As in all commands, the command line comes before the environment.
     if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
       command.setOptionValue('passwordFile', undefined);
@@ -226,15 +223,6 @@ function optionGroups(): Record<string, Option[]> {
         "the host of this member's container, for status and as the default zone",
       ),
     ],
-    'Migrating from a running server:': [
-      new Option(
-        '--replicate-from <host:port>',
-        'replicate from this server or URL until `vedette group take-over`',
-      ),
-      new Option('--source-user <name>', 'the user at that server'),
-      new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
-      new Option('--source-tls', 'that server uses TLS'),
-    ],
     'Log:': [
       new Option('--loglevel <level>', 'verbose adds all lines of the server and the proxy')
         .choices(['verbose', 'notice', 'warning', 'nothing'])
@@ -272,11 +260,5 @@ export function withoutUrls(typed: ServeFlags): ServeFlags {
   if (user !== 'default')
     throw new RangeError("a member's URL can have only the password of the default user");
   flags.password ??= password;
-  if (flags.replicateFrom === undefined) return flags;
-  const source = givenAddress(flags.replicateFrom);
-  flags.replicateFrom = source.address;
-  flags.sourceUser ??= source.user;
-  flags.sourcePassword = source.password;
-  if (source.hasTls === true) flags.sourceTls = true;
   return flags;
 }

@@ -58,9 +58,7 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
     const info = infoFields(reply);
     if (modeOf({ info }) === 'sentinel') return await groupOfSentinel(detection, address);
     if (Number.parseInt(info.get('redis_version') ?? '', 10) < MIN_MAJOR_VERSION)
-      refuse(
-        `${formatAddress(address)} is older than Redis 7.0. Upgrade it, or copy it with \`vedette serve --replicate-from\`.`,
-      );
+      refuse(`${formatAddress(address)} is older than Redis 7.0. Upgrade it first.`);
     const [revision, nodes, subscribers] = await servers.pipeline(address, [
       ['INFO', REVISION_SECTION],
       ['CLUSTER', 'NODES'],

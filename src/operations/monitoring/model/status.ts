@@ -34,7 +34,6 @@ export interface Status {
 }
 
 export interface MigrationStatus {
-  /** That of `vedette migrate`, or `replicating` for `--replicate-from`. */
   readonly phase: string;
   readonly source: string | null;
   readonly failure: string | null;

@@ -138,16 +138,11 @@ describe('vedette serve', () => {
   test('takes URLs, sizes and times with units', () => {
     const program = new Command();
     addServeCommand(program, machineWith({}), () => undefined);
-    const line =
-      '--members redis://:pw@a,b -p 7 --replicate-from rediss://me:old@c:1 --maxmemory 2gb --down-after 3s';
+    const line = '--members redis://:pw@a,b -p 7 --maxmemory 2gb --down-after 3s';
     expect(withoutUrls(parsed(program.commands[0], line) as ServeFlags)).toMatchObject({
       members: 'a,b',
       password: 'pw',
       port: 7,
-      replicateFrom: 'c:1',
-      sourceUser: 'me',
-      sourcePassword: 'old',
-      sourceTls: true,
       maxmemory: 2 ** 31,
       downAfter: 3000,
     });

@@ -5,7 +5,7 @@ import { causesOf, rootsIn } from '../../../../operations/monitoring/model/cause
 import { consistencyOf } from '../../../../operations/monitoring/model/consistency.js';
 import { COMMON_RULES } from '../../../../operations/monitoring/model/findings/findings.js';
 import { describeStall } from '../../../../operations/monitoring/model/stall.js';
-import type { MigrationStatus, Status } from '../../../../operations/monitoring/model/status.js';
+import type { Status } from '../../../../operations/monitoring/model/status.js';
 import { printable } from '../../../../operations/monitoring/reading/member-text.js';
 import type { Reading, Readings } from '../../../../operations/monitoring/reading/reading.js';
 import { absentMembers } from './causes/absences.js';
@@ -13,7 +13,6 @@ import { withMemberNotes } from './causes/member-notes.js';
 import { GroupShell } from './group-shell.js';
 import { Members, type GroupScene, type Member } from './members.js';
 import { groupOutlook } from './outlook.js';
-import { notesOf } from './released-notes.js';
 import type { ReportedGroup } from './reported-group.js';
 import { rowsOf } from './rows.js';
 import { backupOf, DATA_RULES } from './rules/data.js';
@@ -49,7 +48,6 @@ export function assessGroup(group: ReportedGroup, probes: Readings, cli: readonl
   const roots = withMemberNotes(rootsIn(scene, observations, absentMembers(scene)), scene);
   const causes = causesOf(roots, members.named);
   const status = statusOf(scene, observations, causes, (health) => groupOutlook(scene, health, causes));
-  const source = sourceOf(group);
   return {
     ...status,
     summary: members.named(status.summary),
@@ -63,7 +61,6 @@ export function assessGroup(group: ReportedGroup, probes: Readings, cli: readonl
     })),
     served: rowsOf(scene, status.members),
     backup: backupOf(scene),
-    migration: source ?? status.migration,
   };
 }
 
@@ -99,14 +96,4 @@ function withReport(reading: Reading, member: Member | undefined): Reading {
   });
   if (overload !== undefined) return busy('it is overloaded');
   return stall?.outcome === 'running' ? busy(printable(`it ${describeStall(stall)}`)) : reading;
-}
-
-/** Before the formation, a member may copy the server of `--replicate-from`. */
-function sourceOf({ reports }: ReportedGroup): MigrationStatus | undefined {
-  const isQuiet = reports.every(
-    (report) => report.group === null && notesOf(report).every(({ kind }) => kind === 'information'),
-  );
-  if (!isQuiet || !reports.some(({ hasSource }) => hasSource)) return undefined;
-  const text = 'The group forms at the cutover, and serves no clients until then.';
-  return { phase: 'replicating', source: null, failure: null, text };
 }
