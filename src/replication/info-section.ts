@@ -4,7 +4,7 @@ import { listedValue, type InfoSection, type InfoWriter } from '../engine/server
 import type { Server } from '../engine/server/server.js';
 import { writeGroupFields } from './group/group-section.js';
 import { NO_REPLICATION_ID } from './identity.js';
-import { formatHistories } from './last-copy/master-report.js';
+import { formatHistories } from './dataset/histories.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';

@@ -10,9 +10,9 @@ import { BY_REPLICA_FIELD, HISTORIES_FIELD } from '../../engine/persistence/snap
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import { forksOf, toOffset, type PreviousHistory } from '../identity.js';
-import { formatHistories, historyOf, parseHistories } from './master-report.js';
+import { formatHistories, historyOf, parseHistories, type SharedPoint } from '../dataset/histories.js';
 import { kindOfCommand } from './stream-commands.js';
-import type { SharedPoint, Tail } from './verdict.js';
+import type { Tail } from './verdict.js';
 
 export class DatasetHistory {
   /** The dataset has changed since it was loaded or copied. */

@@ -16,10 +16,11 @@ import type { MasterCheck } from '../replica/handshake.js';
 import { coverageOf, type DatasetPlace } from './coverage.js';
 import { DatasetHistory } from './dataset-history.js';
 import { FailoverWait, type FailoverOutlook } from './failover-wait.js';
-import { formatQuestion, historyOf, type MasterReport } from './master-report.js';
+import { historyOf, type SharedPoint } from '../dataset/histories.js';
+import { formatQuestion, type MasterReport } from './master-report.js';
 import { SavedCopies, type Doubt } from './saved-copies.js';
 import type { TailSource } from './tail-copy.js';
-import { judgeResync, type Assignment, type SharedPoint, type Verdict } from './verdict.js';
+import { judgeResync, type Assignment, type Verdict } from './verdict.js';
 
 /** After a failed save, and after a refusal that has cost the master a snapshot. */
 const RETRY_MS = 5000;

@@ -1,7 +1,8 @@
 /** What a replica learns about its master's dataset before PSYNC, and the texts in which it travels. Pure. */
 import { countKeys, type InfoFields, type KeyCounts } from '../../client/info.js';
 import { parseJsonObject } from '../../failover/durable/json-object.js';
-import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
+import { formatHistories, historiesInInfo, parseHistories } from '../dataset/histories.js';
+import type { PreviousHistory } from '../identity.js';
 
 export interface MasterProcess {
   readonly runId: string;
@@ -23,24 +24,6 @@ export interface MasterReport {
   readonly histories: readonly PreviousHistory[];
   /** Null if the master has told nothing but its reply to PSYNC. */
   readonly process: MasterProcess | null;
-}
-
-export function formatHistories(histories: readonly PreviousHistory[]): string {
-  return histories.map(({ replid, end }) => `${replid}:${end}`).join();
-}
-
-/** Leaves out what {@link formatHistories} does not write. */
-export function parseHistories(text: string): PreviousHistory[] {
-  return text.split(',').flatMap((entry) => {
-    const [id, end] = entry.split(':');
-    return historyOf(id, Number(end));
-  });
-}
-
-/** An empty list if the id or the offset is not valid. */
-export function historyOf(id: string | undefined, end: number): PreviousHistory[] {
-  const replid = id === NO_REPLICATION_ID ? null : parseReplicationId(id ?? '');
-  return replid !== null && Number.isSafeInteger(end) && end > 0 ? [{ replid, end: end as Offset }] : [];
 }
 
 /** The reply to REPLCONF DATASET-ORIGIN. */
@@ -74,9 +57,9 @@ export function parseReport(text: string): MasterReport | null {
 /** The report of a stock server. Null if its INFO lacks the fields. */
 export function reportInInfo(info: InfoFields): MasterReport | null {
   const number = (name: string): number => Number(info.get(name));
-  const present = historyOf(info.get('master_replid'), number('master_repl_offset') + 1);
+  const histories = historiesInInfo(info);
   const runId = info.get('run_id');
-  if (present.length === 0 || runId === undefined) return null;
+  if (histories.length === 0 || runId === undefined) return null;
   const keys = countKeys(info);
   const hasLog = number('aof_enabled') === 1;
   // An AOF with commands that leave no keys shows that they were deleted.
@@ -84,7 +67,7 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
     ? keys.total === 0 && number('aof_current_size') <= number('aof_base_size')
     : number('rdb_last_load_keys_loaded') === 0;
   return {
-    histories: [...present, ...historyOf(info.get('master_replid2'), number('second_repl_offset'))],
+    histories,
     process: {
       runId,
       uptimeMs: number('uptime_in_seconds') * 1000,

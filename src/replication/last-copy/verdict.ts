@@ -6,6 +6,7 @@
  * can still keep the longer one. A refusal causes that failover, so a replica that is merely stale must not refuse.
  */
 import type { KeyCounts } from '../../client/info.js';
+import { sharedPoint, type SharedPoint } from '../dataset/histories.js';
 import type { PreviousHistory } from '../identity.js';
 import type { MasterProcess, MasterReport } from './master-report.js';
 
@@ -20,14 +21,6 @@ const HEARTBEATS_BYTES = 8192;
 
 /** Who has named the master. `same`: the dataset came from its address, or the configuration names it. */
 export type Assignment = 'same' | 'failover' | 'operator';
-
-/** The last position that two datasets have in common. */
-export interface SharedPoint {
-  readonly offset: number;
-  /** The place of its history in each server's list. */
-  readonly ownIndex: number;
-  readonly masterIndex: number;
-}
 
 /** Whether the dataset has changed after a position. */
 export type Tail = 'none' | 'writes' | 'unknown';
@@ -75,18 +68,6 @@ export function judgeResync(own: OwnDataset, master: MasterReport): Verdict {
     : { kind: 'unknown' };
 }
 
-function sharedPoint(
-  own: readonly PreviousHistory[],
-  master: readonly PreviousHistory[],
-): SharedPoint | null {
-  for (const [ownIndex, { replid, end }] of own.entries()) {
-    const masterIndex = master.findIndex((history) => history.replid === replid);
-    if (masterIndex !== -1)
-      return { offset: Math.min(end, master[masterIndex].end) - 1, ownIndex, masterIndex };
-  }
-  return null;
-}
-
 function lossOf(
   own: OwnDataset,
   master: MasterReport,
@@ -120,7 +101,7 @@ function rollbackLoss(
     master.isPromoted === null
       ? own.assignment === 'same' && !isOlderThanLink(master, own)
       : !master.isPromoted;
-  if (!hasRestarted || isEstablished(own, master, shared.masterIndex > 1)) return null;
+  if (!hasRestarted || isEstablished(own, master, shared.otherIndex > 1)) return null;
   return `it has restarted without the last ${missingBytes} bytes of the replication stream`;
 }
 

@@ -1,8 +1,8 @@
 /** What a full resynchronization would do to the dataset of a server outside a durable group. */
 import { expect, test } from 'vitest';
+import { parseHistories } from '../../../../src/replication/dataset/histories.js';
 import {
   formatReport,
-  parseHistories,
   parseReport,
   reportInInfo,
   type MasterProcess,

@@ -1,0 +1,132 @@
+/**
+ * Whether one dataset has all acknowledged writes of another. Pure. **Only `contains` permits a destructive step without consent.**
+ *
+ * Labels can only rule that answer out, because a clone and a rolled-back volume have the label of the original. The evidence
+ * for it is always a shared replication history that reaches the other dataset's last write. Terms, key names and key counts
+ * are none: a rolled-back group reaches the same ones again with other writes.
+ */
+import { sharedPoint } from './histories.js';
+import { shortId, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
+
+export type Relation = 'contains' | 'lacks-writes' | 'unrelated' | 'unknown';
+
+export interface Comparison {
+  readonly relation: Relation;
+  /** A clause about the candidate, which it calls "it", as in `The source is refused, because ${reason}.` */
+  readonly reason: string;
+}
+
+const CONTAINS: Comparison = {
+  relation: 'contains',
+  reason: 'its replication history includes the last write',
+};
+
+/** How `candidate` relates to `known`, for example a running group to its last backup. */
+export function compareDatasets(candidate: DatasetIdentity, known: DatasetIdentity): Comparison {
+  const [own, other] = [candidate.label, known.label];
+  if (own !== null && other !== null && own.id !== other.id) return ofOtherDataset(own, other);
+  const positions = comparePositions(candidate, known);
+  // A dataset without a label is from before the first one.
+  if (own === null || own.branch.base === (other?.branch.base ?? own.id)) return positions;
+  if (positions.relation === 'lacks-writes') return positions;
+  if (other === null) return unknown('it has been restored or separated');
+  return own.branch.number > other.branch.number
+    ? lacks('a restore has replaced its data since')
+    : lacks('it is from before a restore');
+}
+
+/**
+ * Whether `candidate` has the roles that were given to `known`. They outlast a restore and `accept-loss`, and no clone that was
+ * separated inherits them. Null if one has no label; only `contains` shows it then.
+ */
+export function isSameGroup(candidate: DatasetIdentity, known: DatasetIdentity): boolean | null {
+  return candidate.label === null || known.label === null ? null : candidate.label.id === known.label.id;
+}
+
+function ofOtherDataset(own: DatasetLabel, other: DatasetLabel): Comparison {
+  const [ownId, otherId] = [shortId(own.id), shortId(other.id)];
+  const isClone = own.branch.cause === 'separate' && own.branch.origin?.dataset === other.id;
+  const reason = isClone
+    ? `it is dataset ${ownId}, a clone that was separated from ${otherId}`
+    : `it is dataset ${ownId}, and not ${otherId}`;
+  return { relation: 'unrelated', reason };
+}
+
+function comparePositions(candidate: DatasetIdentity, known: DatasetIdentity): Comparison {
+  if (known.shards.length === 0 || candidate.shards.length === 0) return unknown('no position is known');
+  // On one branch of a group, slots only ever move together with their keys.
+  const movesKeys = candidate.label !== null && candidate.label.branch.id === known.label?.branch.id;
+  const results = known.shards.flatMap((shard) => compareShard(candidate.shards, shard, movesKeys) ?? []);
+  if (results.length === 0) return unknown('it has none of the former shards');
+  return (
+    results.find(({ relation }) => relation === 'lacks-writes') ??
+    results.find(({ relation }) => relation === 'unknown') ??
+    CONTAINS
+  );
+}
+
+/** Null for a shard that had no data, or has moved its keys to the others and was removed. */
+function compareShard(
+  candidates: readonly ShardPosition[],
+  known: ShardPosition,
+  movesKeys: boolean,
+): Comparison | null {
+  if (known.slots?.length === 0 && known.keyCount === 0) return null;
+  const heirs = candidates.filter(({ histories }) => sharedPoint(known.histories, histories) !== null);
+  const haveMoved = movesKeys && known.slots !== null && hasSlots(candidates, known);
+  if (heirs.length === 0) {
+    const isRemoved =
+      known.durableGroup !== undefined &&
+      candidates.every(
+        ({ durableGroup }) => durableGroup !== undefined && durableGroup !== known.durableGroup,
+      );
+    return haveMoved && isRemoved ? null : withoutSharedHistory(candidates, known);
+  }
+  // A replica that has become the master of another shard keeps the history too.
+  const results = heirs.map((heir) => compareHistories(heir, known));
+  const complete = heirs.filter((_, index) => results[index].relation === 'contains');
+  if (complete.length === 0) return results[0];
+  if (haveMoved || hasSlots(complete, known)) return CONTAINS;
+  return unknown('slots have left their shard, and nothing shows that their keys have arrived at another');
+}
+
+function withoutSharedHistory(candidates: readonly ShardPosition[], known: ShardPosition): Comparison {
+  if ((known.keyCount ?? 0) > 0 && candidates.every(({ keyCount }) => keyCount === 0))
+    return lacks('it is empty, and has another replication history');
+  const isTold = [known, ...candidates].every(({ histories }) => histories.length > 0);
+  // Servers forget old histories, and stock servers keep none in an AOF. So this does not show that the two are unrelated.
+  return unknown(isTold ? 'it shows no common replication history' : 'a replication id is not known');
+}
+
+function compareHistories(candidate: ShardPosition, known: ShardPosition): Comparison {
+  const { histories, writesEnd } = known;
+  const shared = sharedPoint(histories, candidate.histories);
+  const index = histories.findIndex(({ replid }) => replid === writesEnd?.replid);
+  if (shared === null || writesEnd === null || index === -1)
+    return unknown('the replication offsets have not counted all writes');
+  if (shared.ownIndex < index) return CONTAINS;
+  if (shared.ownIndex > index) return lacks('it has left the replication history before the last write');
+  const missingBytes = writesEnd.end - 1 - shared.offset;
+  return missingBytes > 0
+    ? lacks(`it lacks the last ${missingBytes} bytes of the replication stream`)
+    : CONTAINS;
+}
+
+/** Whether these shards together have all slots of another. A server outside a cluster has all keys. */
+function hasSlots(shards: readonly ShardPosition[], { slots }: ShardPosition): boolean {
+  if (shards.some((shard) => shard.slots === null)) return true;
+  if (slots === null) return false;
+  const ranges = shards.flatMap((shard) => shard.slots ?? []).sort(([a], [b]) => a - b);
+  return slots.every(
+    ([first, last]) =>
+      ranges.reduce((next, [from, to]) => (from <= next && next <= to ? to + 1 : next), first) > last,
+  );
+}
+
+function lacks(reason: string): Comparison {
+  return { relation: 'lacks-writes', reason };
+}
+
+function unknown(reason: string): Comparison {
+  return { relation: 'unknown', reason };
+}

@@ -1,0 +1,55 @@
+/** The replication histories of a dataset: their text, their fields in INFO, and the point where two lists part. Pure. */
+import type { InfoFields } from '../../client/info.js';
+import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
+
+/** The writes of one replication id, up to but not including the offset `end`. */
+export interface HistoryEnd {
+  readonly replid: string;
+  readonly end: number;
+}
+
+/** The last position that two datasets have in common. */
+export interface SharedPoint {
+  readonly offset: number;
+  /** The place of its history in each list. */
+  readonly ownIndex: number;
+  readonly otherIndex: number;
+}
+
+/** Both lists have the newest history first. Null if they share none. */
+export function sharedPoint(own: readonly HistoryEnd[], other: readonly HistoryEnd[]): SharedPoint | null {
+  for (const [ownIndex, { replid, end }] of own.entries()) {
+    const otherIndex = other.findIndex((history) => history.replid === replid);
+    if (otherIndex !== -1) return { offset: Math.min(end, other[otherIndex].end) - 1, ownIndex, otherIndex };
+  }
+  return null;
+}
+
+export function formatHistories(histories: readonly HistoryEnd[]): string {
+  return histories.map(({ replid, end }) => `${replid}:${end}`).join();
+}
+
+/** Leaves out what {@link formatHistories} does not write. */
+export function parseHistories(text: string): PreviousHistory[] {
+  return text.split(',').flatMap((entry) => {
+    const [id, end] = entry.split(':');
+    return historyOf(id, Number(end));
+  });
+}
+
+/** An empty list if the id or the offset is not valid. */
+export function historyOf(id: string | undefined, end: number): PreviousHistory[] {
+  const replid = id === NO_REPLICATION_ID ? null : parseReplicationId(id ?? '');
+  return replid !== null && Number.isSafeInteger(end) && end > 0 ? [{ replid, end: end as Offset }] : [];
+}
+
+/** The present history first. Stock servers show at most two. Empty if INFO lacks the present one. */
+export function historiesInInfo(info: InfoFields): PreviousHistory[] {
+  const present = historyOf(info.get('master_replid'), Number(info.get('master_repl_offset')) + 1);
+  if (present.length === 0) return [];
+  return [
+    ...present,
+    ...historyOf(info.get('master_replid2'), Number(info.get('second_repl_offset'))),
+    ...parseHistories(info.get('repl_earlier_histories') ?? ''),
+  ];
+}

@@ -1,0 +1,73 @@
+/** A dataset's identity in INFO: reads it from any server, and has the fields that a member's server adds. Pure. */
+import * as v from 'valibot';
+import { hex } from '../../base/platform/json-shapes.js';
+import { fieldsOfValue, keyCountIn, type InfoFields } from '../../client/info.js';
+import { formatHistories, historiesInInfo, parseHistories, type HistoryEnd } from './histories.js';
+import { labelShape, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
+
+/**
+ * The identity of one server's data, from the default sections of INFO. Missing fields only make comparisons `unknown`.
+ * @param slots those of a cluster's shard; `joinShards` then gives the identity of the cluster
+ */
+export function identityInInfo(info: InfoFields, slots: ShardPosition['slots'] = null): DatasetIdentity {
+  const isIncomplete = info.get('loading') === '1' || info.has('replica_dataset');
+  const listed = parseHistories(info.get('dataset_histories') ?? '');
+  const histories = isIncomplete ? [] : listed.length > 0 ? listed : historiesInInfo(info);
+  const durableGroup = info.get('durable_group');
+  const keyCount = keyCountIn(info);
+  // An empty section of the keyspace looks like a missing one, so only a server that shows its persistence counts as empty.
+  const isCounted = keyCount > 0 || (keyCount === 0 && info.get('loading') === '0');
+  const position = {
+    histories,
+    writesEnd: writesEndIn(info, histories),
+    slots,
+    durableGroup: v.is(hex, durableGroup) ? durableGroup : undefined,
+    keyCount: isCounted ? keyCount : undefined,
+  };
+  return { label: labelInInfo(info), shards: [position] };
+}
+
+/** The position of a copy that has a shard's stream up to an offset, such as a snapshot or a follower. */
+export function positionInStream(shard: ShardPosition, replid: string, offset: number): ShardPosition {
+  const index = shard.histories.findIndex((history) => history.replid === replid);
+  const present = { replid, end: offset + 1 };
+  const earlier = index === -1 ? [] : shard.histories.slice(index + 1);
+  return { ...shard, histories: [present, ...earlier], writesEnd: present };
+}
+
+export function labelInInfo(info: InfoFields): DatasetLabel | null {
+  const fields = fieldsOfValue(info.get('dataset_branch') ?? '');
+  const [dataset, branch] = fields.get('origin')?.split('/') ?? [];
+  const label = {
+    id: info.get('dataset_id'),
+    branch: {
+      id: fields.get('id'),
+      number: Number(fields.get('number')),
+      cause: fields.get('cause'),
+      origin: branch === undefined ? null : { dataset, branch },
+      base: fields.get('base'),
+    },
+  };
+  return v.is(labelShape, label) ? label : null;
+}
+
+/** The fields of INFO's section `dataset`. */
+export function datasetFields(
+  { id, branch }: DatasetLabel,
+  { histories, writesEnd }: Pick<ShardPosition, 'histories' | 'writesEnd'>,
+): Record<string, string> {
+  const origin = branch.origin === null ? '' : `${branch.origin.dataset}/${branch.origin.branch}`;
+  return {
+    dataset_id: id,
+    dataset_branch: `id=${branch.id},number=${branch.number},cause=${branch.cause},origin=${origin},base=${branch.base}`,
+    dataset_histories: formatHistories(histories),
+    dataset_writes_end: formatHistories(writesEnd === null ? [] : [writesEnd]),
+  };
+}
+
+function writesEndIn(info: InfoFields, histories: readonly HistoryEnd[]): HistoryEnd | null {
+  if (histories.length === 0) return null;
+  const told = info.get('dataset_writes_end');
+  if (told !== undefined) return parseHistories(told).at(0) ?? null;
+  return info.get('repl_backlog_active') === '1' ? histories[0] : null;
+}
