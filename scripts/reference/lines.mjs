@@ -22,6 +22,8 @@ export const LINES = {
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
     'durable-name': 'the name of the member; `vedette serve` sets it',
+    'dataset-state':
+      'the [identity of the dataset](member.md#the-identity-of-a-dataset); `vedette serve` sets it',
     'durable-wish': 'the desired voters, comma-separated; `vedette serve` sets it',
     'durable-wish-version': 'the version of the layout with these names; `vedette serve --cluster` sets it',
     'durable-witness':
@@ -158,6 +160,12 @@ export const LINES = {
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',
+    dataset_id: 'under `vedette serve`: the [identity of the dataset](member.md#the-identity-of-a-dataset)',
+    dataset_branch: 'its branch, with the cause and the origin',
+    dataset_histories: 'the replication ids whose writes it has, each with the offset at which they end',
+    dataset_writes_end:
+      'the id and the offset after the last acknowledged write; empty if no offset counts the writes',
+    dataset_withheld: '1: the group is new and empty, and [waits for an operator](member.md#an-empty-group)',
     durable_survives_failure: '1 at a master: the group can tolerate the loss of any one server',
     consistency_outcome:
       'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',

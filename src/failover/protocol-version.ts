@@ -5,7 +5,8 @@
  * - 5: 0.5.0 and all earlier releases. They send no version.
  * - 6: 0.6.0. It sends no version either, so each reader recognizes it by a field that the earlier releases lack.
  * - 7: 0.7.0. Requests, reports, introductions and votes carry the version. Votes and consistency results name outvoted servers. The cluster bus demands the secret.
- *   Requests prove the password itself, and keyrings count the retired ones. The admin commands of a take-over are gone.
+ *   Requests prove the password itself, and keyrings count the retired ones.
+ *   Reports have the identity of the dataset and the signs of other data, and members remember the generations of each other's volumes. The admin commands of a take-over are gone.
  *
  * test/unit/failover/protocol-version.test.ts fails when a message changes, so that no change passes without a decision.
  */

@@ -7,11 +7,13 @@ import { listChanges } from './access/listing.js';
 import type { SecretController } from './access/secret-controller.js';
 import type { ServerLink } from './access/server-link.js';
 import type { Admitter } from './admission/admitter.js';
+import type { DatasetController } from './controllers/dataset-controller.js';
 import { refusalOfLoss } from './decisions/accept-loss.js';
 import { decideForcing } from './decisions/forced-layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { LocalView } from './decisions/local-view.js';
 import type { Folder } from './directory/folder.js';
+import type { Forming } from './forming.js';
 import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
 import { layoutRequestShape, shardIdShape } from './model/layout.js';
 import { serverName } from './model/member-list.js';
@@ -34,6 +36,9 @@ export interface AdminContext {
   readonly administrator: Administrator;
   readonly secretController: SecretController;
   readonly admitter: Admitter;
+  readonly forming: Forming;
+  readonly datasets: DatasetController;
+  readonly onChange: () => void;
 }
 
 /** These give data up, so they are judged by reports from after the request. */
@@ -69,6 +74,12 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
       if (servers.haveBegun || groupView === null)
         return done('this member was not started from a copied data directory');
       return done(context.admitter.separateByOrder(groupView));
+    case 'start-empty':
+      return startEmpty(context, groupView, done);
+    case 'adopt-sidecars':
+      if (!servers.haveBegun || groupView === null) return done('this member has not joined a group');
+      if (!context.datasets.adoptSidecars(groupView, () => done(null))) done('no sidecar refuses this group');
+      return;
     case 'accept-loss':
     case 'adopt-slots': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
@@ -78,6 +89,20 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
       return acceptLoss(context, groupView, request, done);
     }
   }
+}
+
+function startEmpty(context: AdminContext, groupView: GroupView | null, done: AdminCallback): void {
+  const { report, peers, forming, datasets, folder, servers } = context;
+  if (groupView === null) {
+    if (![report, ...peers.reports].some(({ signs }) => signs?.some(({ kind }) => kind === 'file')))
+      return done('the group is not formed yet, and no data file prevents that');
+    forming.ignoresFiles = true;
+    context.onChange();
+    return done(null);
+  }
+  if (!folder.isWithheld) return done('the group does not wait for that');
+  if (!servers.haveBegun) return done('this member has not joined its group yet; try again');
+  datasets.startEmpty(groupView, () => done(null));
 }
 
 function changeLayout(

@@ -9,6 +9,7 @@ import { FileUsers } from './access/file-users.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import { membersIn } from './access/secret-controller.js';
+import type { VolumeGenerations } from './admission/volume-generations.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
 import { firstKeyring, stampOf } from './model/keyring.js';
@@ -46,6 +47,7 @@ interface ExchangeContext {
   readonly ledger: Ledger;
   readonly administrator: Administrator;
   readonly peers: Peers;
+  readonly generations: VolumeGenerations;
   readonly schedule: Schedule;
 }
 
@@ -55,6 +57,7 @@ interface ExchangeOwner {
   offset(): number | null;
   push(topic: Topic): void;
   proxy(): Proxy | null;
+  noteExpectation(datasetId: string): void;
   executeAdminCommand(request: AdminRequest, done: AdminCallback): void;
 }
 
@@ -121,6 +124,7 @@ export class Exchange {
       ...passwords.ownLogin,
       wantsSecret: !this.owner.hasParts(),
       sender: { name: settings.self, stamp: this.stampFor(receiver) },
+      senderId: folder.state.id,
       order: null,
       keyring: {
         origin: keyring.origin,
@@ -195,7 +199,12 @@ export class Exchange {
       },
       onPing: () => {
         this.noteSender(request, grant);
-        return { nowMs: this.context.machine.platform.clock.nowMs(), offset: this.owner.offset() };
+        const { machine, generations } = this.context;
+        return {
+          nowMs: machine.platform.clock.nowMs(),
+          offset: this.owner.offset(),
+          generation: generations.own,
+        };
       },
     };
   }
@@ -223,11 +232,12 @@ export class Exchange {
 
   /** All of this expires unless a request or a heartbeat repeats it. */
   private noteSender(
-    { sender, waits, wantsTurn, wantsSecret, groupToken }: PeerRequest,
+    { sender, waits, wantsTurn, wantsSecret, groupToken, expectedDataset }: PeerRequest,
     { isFellow }: Grant,
   ): void {
     const { folder, administrator } = this.context;
     if (waits !== undefined) this.waits.take(waits);
+    if (expectedDataset !== undefined) this.owner.noteExpectation(expectedDataset);
     if (sender === null) return;
     if (isFellow) administrator.queue.ask(sender.name, wantsTurn === true);
     if (isFellow && !wantsSecret) this.visitors.onVisit(sender.name);
@@ -250,6 +260,7 @@ export class Exchange {
       secret: getsSecret ? keyring.secret : null,
       keyring: lacksKeyring ? keyring : undefined,
       grantsTurn: isFellow && sender !== null && administrator.queue.hasTurn(sender.name),
+      rememberedGeneration: isFellow ? this.context.generations.generationOf(request.senderId) : undefined,
       fileLogins: isFellow ? this.fileUsers.answer(request.fileLogins) : undefined,
       slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
       waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,

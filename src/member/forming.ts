@@ -1,12 +1,14 @@
 /** The work of a member that has no group yet. It takes the steps that decisions/formation.ts chooses. */
 import type { Logger } from '../base/log/logger.js';
 import type { Timer } from '../base/platform/platform.js';
+import { foundingObstacles, signsAtFounding } from './decisions/empty-start.js';
 import { decideFormation, type Formation } from './decisions/formation.js';
 import { sizeOf } from './decisions/group-size.js';
 import { firstLayout } from './decisions/layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { firstShardedLayout } from './decisions/layout-requests.js';
 import type { Folder } from './directory/folder.js';
+import type { Sign } from './model/dataset.js';
 import { ServeError } from './model/errors.js';
 import { shardCountOf, shardedLayoutOf } from './model/layout.js';
 import { isSharded } from './model/member-list.js';
@@ -36,6 +38,11 @@ interface FormingOwner {
 export class Forming {
   /** The members with which this one agrees to found a group. */
   roster: string | null = null;
+  /** Set by the part that reads the backup location. */
+  backupSign: Sign | null = null;
+  /** An operator has sent `start-empty` before the formation. */
+  ignoresFiles = false;
+  private fileSign: Sign | null = null;
   private ending: Timer | null = null;
 
   constructor(
@@ -48,9 +55,31 @@ export class Forming {
     return this.context.folder.pending !== null || this.ending !== null;
   }
 
+  /** Whether signs of other data still matter. */
+  get isUndecided(): boolean {
+    const { folder } = this.context;
+    return folder.state.group === null || folder.isWithheld;
+  }
+
+  get signs(): Sign[] {
+    if (!this.isUndecided) return [];
+    return [this.context.folder.state.group === null ? this.fileSign : null, this.backupSign].flatMap(
+      (sign) => sign ?? [],
+    );
+  }
+
+  /** Comes before the report of each step. @throws the system's error */
+  searchFiles(): void {
+    const { folder, settings } = this.context;
+    const [first, ...others] = folder.unknownDataFiles;
+    const more = others.length === 0 ? '' : `, and ${others.length} more`;
+    const text = `${settings.self} has a data file that its server would not load: ${first} in ${settings.directory}${more}.`;
+    this.fileSign = first === undefined ? null : { kind: 'file', text };
+  }
+
   /** Takes the next step, and returns its notes. Null: damaged files keep this member from it. */
   reconcile(report: Report): readonly Note[] | null {
-    const { machine, peers, repair, visitors } = this.context;
+    const { machine, peers, repair } = this.context;
     const formation = decideFormation(report, peers.contacts, (text) =>
       machine.platform.hash.sha256Hex(text),
     );
@@ -62,15 +91,21 @@ export class Forming {
         formation.kind === 'join' ? new GroupView(report, formation.group, peers.contacts) : null;
       if (groupView === null || !repair.setAside(groupView)) return null;
     }
-    const isEmpty = ![report, ...peers.reports].some(hasData);
-    const objections =
-      'roster' in formation && isEmpty ? visitors.objections(report.list, report.name) : null;
+    const objections = 'roster' in formation ? this.objectionsTo([report, ...peers.reports]) : null;
     this.roster = 'roster' in formation && objections === null ? formation.roster : null;
     return objections ?? this.follow(formation);
   }
 
   close(): void {
     this.ending?.cancel();
+  }
+
+  /** @param reports those of all members, this one's first */
+  private objectionsTo(reports: readonly Report[]): readonly Note[] | null {
+    const [{ list, name }] = reports;
+    const claims = reports.some(hasData) ? null : this.context.visitors.objections(list, name);
+    const obstacles = foundingObstacles(reports);
+    return claims ?? (obstacles.length === 0 ? null : obstacles);
   }
 
   private follow(formation: Formation): readonly Note[] {
@@ -90,7 +125,14 @@ export class Forming {
             : list.isCluster
               ? firstLayout(formation.reports)
               : null;
-        const group = { id: machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
+        const signs = signsAtFounding(formation.reports);
+        const group = {
+          id: machine.platform.random.hex(40),
+          founder: self,
+          size: sizeOf(list),
+          layout,
+          signs,
+        };
         folder.setGroupFileAside();
         folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
         return [];

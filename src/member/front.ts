@@ -1,19 +1,25 @@
 /**
  * `--proxy-only`: a proxy for a group whose member it is not. Its ports are open from the start, and commands wait until a member
- * has given it its login. It subscribes to the routing of two members, and of all while these do not suffice. It keeps only the members' addresses on disk.
+ * has given it its login. It subscribes to the routing of two members, and of all while these do not suffice. It keeps only the members' addresses and the id of its dataset on disk.
+ *
+ * It serves another dataset than that only after an operator's consent, because the members may have started without their volumes.
  */
 import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { ProxyWaits } from '../proxy/waits.js';
+import { shortId } from '../replication/dataset/identity.js';
 import { Passwords } from './access/passwords.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { newestOf } from './decisions/announcement.js';
+import { otherDatasetNote, mayServe } from './decisions/empty-start.js';
+import { ServedDatasetFile } from './directory/served-dataset-file.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { Contact, Contacts } from './model/contact.js';
+import { datasetIdOf } from './model/dataset.js';
 import type { ServeError } from './model/errors.js';
 import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
-import { addressOf, type MemberList, type MemberName } from './model/member-list.js';
+import { addressOf, type MemberName } from './model/member-list.js';
 import { waiting, waitingFor, type Note } from './model/note-kinds.js';
 import type { Report } from './model/report.js';
 import type { Routing } from './model/routing.js';
@@ -38,6 +44,7 @@ import {
 const NO_KEYRING = { secret: '', other: null };
 /** One of them survives the failure that causes a failover. */
 const SUBSCRIBED_MEMBERS = 2;
+const NO_MASTER = 'The members have not named a master yet.';
 const REFUSED_NOTE: Note = {
   kind: 'problem',
   text: 'The members refuse the password of this proxy.',
@@ -56,6 +63,11 @@ export class Front {
   proxy: Proxy;
   private users: Users;
   private keyring: Keyring | null = null;
+  /** Null until it has served one. */
+  private datasetId: string | null;
+  private readonly datasetFile: ServedDatasetFile;
+  /** Members answer with a dataset that this proxy does not serve. */
+  private refusal: Note | null = null;
   private readonly passwords: Passwords;
   private readonly notes: Notes;
   private readonly peers: Peers;
@@ -81,16 +93,20 @@ export class Front {
   /** @param self gives the port for clients */
   constructor(
     private readonly machine: ProxyMachine,
-    private settings: FrontSettings,
+    private readonly settings: FrontSettings,
     private readonly self: MemberName,
     private readonly onEnd: (error: ServeError | null) => void,
   ) {
     const { platform, network } = machine;
-    const { addressDirectory } = settings;
+    const { directory } = settings;
     this.addresses =
-      addressDirectory === undefined
+      directory === undefined
         ? null
-        : new KnownAddresses(platform, addressDirectory, null, (error) => this.onSaveFailure(error));
+        : new KnownAddresses(platform, directory, null, (error) => this.onSaveFailure(error));
+    this.datasetFile = new ServedDatasetFile(platform.disk, directory, settings.list.names, (error) =>
+      this.onSaveFailure(error),
+    );
+    this.datasetId = this.datasetFile.read();
     this.passwords = new Passwords(platform, settings, null);
     const schedule = (this.schedule = new Schedule(platform, () => this.reconcile()));
     this.conditions = new ConditionTimer(schedule);
@@ -104,7 +120,10 @@ export class Front {
     const onChange = schedule.onEvent;
     this.peers = new Peers(peersPlatform, {
       topic: 'routing',
-      request: () => request(true, this.latencies),
+      request: () => ({
+        expectedDataset: this.refusal === null ? undefined : (this.datasetId ?? undefined),
+        ...request(true, this.latencies),
+      }),
       onChange,
     });
     this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
@@ -149,20 +168,6 @@ export class Front {
     this.listen();
   }
 
-  get configuredList(): MemberList {
-    return this.settings.list;
-  }
-
-  /** Replaces the configured members. Clients stay connected unless they have already reached another group. */
-  useList(list: MemberList): void {
-    if (this.isStopping) return;
-    this.settings = { ...this.settings, list };
-    this.members = list.names;
-    this.peers.watch(list.names);
-    if (this.keyring !== null) this.replaceProxy();
-    this.keyring = null;
-  }
-
   stop(error: ServeError | null = null): void {
     if (this.isStopping) return;
     this.isStopping = true;
@@ -180,7 +185,7 @@ export class Front {
 
   private onSaveFailure({ message }: Error): void {
     if (!this.hasFailedToSave)
-      this.machine.logOf('member').warning(`The members' addresses cannot be saved: ${message}`);
+      this.machine.logOf('member').warning(`This proxy cannot remember its group: ${message}`);
     this.hasFailedToSave = true;
   }
 
@@ -214,9 +219,7 @@ export class Front {
   private reconcile(): void {
     if (!this.isListening) return;
     const { contacts } = this.peers;
-    const isNewGroup = this.followKeyrings(
-      [...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []),
-    );
+    const isNewGroup = this.followKeyrings(this.acceptedKeyrings(contacts));
     const sources = [...contacts.values()].flatMap((contact) =>
       contact.kind === 'answered' &&
       this.keyring !== null &&
@@ -288,13 +291,15 @@ export class Front {
   }
 
   private explainWait(contacts: Contacts): void {
-    const awaited = this.keyring === null ? [...contacts] : [];
+    const { refusal } = this;
+    const awaited = this.keyring === null && refusal === null ? [...contacts] : [];
     const isRefused =
       this.keyring !== null && [...contacts.values()].some(({ kind }) => kind === 'wrong-password');
-    this.notes.replace(
-      isRefused ? [REFUSED_NOTE] : awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []),
-    );
-    if (this.keyring === null)
+    const notes = isRefused
+      ? [REFUSED_NOTE]
+      : awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []);
+    this.notes.replace(refusal === null ? notes : [refusal]);
+    if (this.keyring === null || refusal !== null)
       this.proxy.explainWait(this.notes.texts.join(' ') || 'No member has answered yet.');
     if (awaited.some(([, { kind }]) => kind === 'untried')) return;
     const refusals = awaited.flatMap(([name, contact]) => {
@@ -331,6 +336,25 @@ export class Front {
     return contact.keyring ?? firstKeyring(this.machine.platform.hash, contact.secret);
   }
 
+  /** Those of the members whose dataset this proxy may serve. */
+  private acceptedKeyrings(contacts: Contacts): Keyring[] {
+    const offers = [...contacts.values()].flatMap((contact) => {
+      const keyring = this.keyringIn(contact);
+      if (keyring === null || contact.kind !== 'answered') return [];
+      const id = keyring.origin === this.keyring?.origin ? this.datasetId : null;
+      return { keyring, report: contact.report, id: id ?? datasetIdOf(this.machine.platform.hash, keyring) };
+    });
+    const { datasetId: served, settings } = this;
+    const accepted = offers.filter(
+      ({ id, report }) => settings.isEphemeral === true || mayServe(served, id, report),
+    );
+    const other = accepted.length > 0 || this.proxy.isReady ? undefined : offers.at(0);
+    if (this.refusal !== null && other === undefined) this.proxy.explainWait(NO_MASTER);
+    this.refusal =
+      other === undefined || served === null ? null : otherDatasetNote(other.report.name, other.id, served);
+    return accepted.map(({ keyring }) => keyring);
+  }
+
   /** Returns true when the proxy has got the login of a new group. */
   private followKeyrings(keyrings: readonly Keyring[]): boolean {
     this.keyring &&= keyrings.reduce((a, b) => (isLater(b, a) ? b : a), this.keyring);
@@ -343,7 +367,14 @@ export class Front {
     if (!isNew || this.proxy.isReady) return false;
     if (this.keyring !== null) this.replaceProxy();
     this.keyring = keyring;
-    this.proxy.explainWait('The members have not named a master yet.');
+    const id = datasetIdOf(this.machine.platform.hash, keyring);
+    if (this.datasetId !== null && id !== this.datasetId)
+      this.machine
+        .logOf('member')
+        .notice(`Serving dataset ${shortId(id)} in place of ${shortId(this.datasetId)}.`);
+    this.datasetId = id;
+    this.datasetFile.write(id);
+    this.proxy.explainWait(NO_MASTER);
     return true;
   }
 

@@ -6,6 +6,7 @@ import { machineMemoryOf } from './access/config-files.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import type { KnownAddresses } from './addresses/known-addresses.js';
+import type { DatasetController } from './controllers/dataset-controller.js';
 import type { Folder } from './directory/folder.js';
 import type { Exchange } from './exchange.js';
 import type { Forming } from './forming.js';
@@ -30,6 +31,7 @@ export interface MemberParts {
   readonly peers: Peers;
   readonly addresses: KnownAddresses;
   readonly forming: Forming;
+  readonly datasets: DatasetController;
   readonly notes: Notes;
   readonly exchange: Exchange;
   readonly servers: Servers;
@@ -44,6 +46,8 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
   const { state } = folder;
   const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');
   const notes = parts.notes.all;
+  const { signs, ignoresFiles } = parts.forming;
+  const { awaitedDatasets } = parts.datasets;
   return {
     protocol: PROTOCOL_VERSION,
     name: settings.self,
@@ -59,6 +63,11 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
     shardLabel: settings.shardLabel,
     memory: machineMemoryOf(settings, parts.ledger),
     group: state.group,
+    identity: state.group === null ? undefined : folder.identity,
+    signs: signs.length === 0 ? undefined : signs,
+    ignoresFiles: (ignoresFiles && state.group === null) || undefined,
+    isEphemeral: settings.isEphemeral,
+    awaitedDatasets: awaitedDatasets.length === 0 ? undefined : awaitedDatasets,
     roster: folder.pending === null ? parts.forming.roster : null,
     hasSource: folder.hasUnfinishedCopy,
     passwordHashes: parts.passwords.ownHashes,

@@ -20,6 +20,7 @@ import { SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './admission/admitter.js';
+import { VolumeGenerations } from './admission/volume-generations.js';
 import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
@@ -29,7 +30,9 @@ import { Exchange } from './exchange.js';
 import { Folder } from './directory/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
+import { DatasetController } from './controllers/dataset-controller.js';
 import { Departure } from './controllers/departure.js';
+import type { Sign } from './model/dataset.js';
 import { ServeError } from './model/errors.js';
 import { addressOf, isSharded, serverName } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
@@ -79,6 +82,8 @@ export class Member {
   private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
+  private readonly datasets: DatasetController;
+  private readonly generations: VolumeGenerations;
   private readonly parts: MemberParts;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
@@ -112,6 +117,8 @@ export class Member {
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
     this.notes = new Notes(schedule, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log);
+    const datasets = (this.datasets = new DatasetController(platform, this.folder, this.log, schedule));
+    const generations = (this.generations = new VolumeGenerations(platform.disk, this.folder, this.log));
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.relay = new Relay({
       network,
@@ -151,13 +158,26 @@ export class Member {
     });
     const { runId, folder, users, passwords, ledger, administrator, peers } = this;
     this.exchange = new Exchange(
-      { machine, settings, runId, folder, users, passwords, ledger, administrator, peers, schedule },
+      {
+        machine,
+        settings,
+        runId,
+        folder,
+        users,
+        passwords,
+        ledger,
+        administrator,
+        peers,
+        generations,
+        schedule,
+      },
       {
         report: () => this.report,
         hasParts: () => this.servers.haveBegun,
         offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
+        noteExpectation: (id) => datasets.noteExpectation(id),
         executeAdminCommand: (request, done) => this.takeOrder(request, done),
       },
     );
@@ -200,6 +220,7 @@ export class Member {
       peers,
       addresses,
       forming,
+      datasets,
       notes,
       exchange,
       servers,
@@ -215,6 +236,17 @@ export class Member {
   /** The others do not list this member, and may still need its vote. */
   get isDeparting(): boolean {
     return this.departure.isUnderWay;
+  }
+
+  /** The member has no group yet, or one that is withheld because of signs of other data. */
+  get isUndecided(): boolean {
+    return this.forming.isUndecided;
+  }
+
+  /** Takes what the backup location shows; null if it has no data. */
+  noteBackupSign(sign: Sign | null): void {
+    this.forming.backupSign = sign;
+    this.schedule.onEvent();
   }
 
   get report(): Report {
@@ -359,6 +391,8 @@ export class Member {
     this.admitter.ownPlaces.heartbeat();
     const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
+    if (this.phase === 'running' && this.servers.haveBegun && this.peers.reports.length > 0)
+      this.generations.heartbeat(this.peers.contacts, this.servers.activity);
     // Files and measurements change without an event.
     this.schedule.sample([
       settings.passwords(),
@@ -418,6 +452,7 @@ export class Member {
     const { self, list } = this.settings;
     this.peers.watch(list.names.filter((name) => name !== self));
     if (this.forming.isBusy) return;
+    this.forming.searchFiles();
     const notes = this.forming.reconcile(this.report);
     if (notes === null) this.tell([]);
     else this.notes.replace(notes);
@@ -437,13 +472,17 @@ export class Member {
     const isBehind = this.secretController.adopt(groupView.contacts);
     if (!servers.haveBegun) return isBehind ? undefined : this.begin(groupView);
     if (!isBehind && !admitter.keeps(groupView)) return this.withdraw();
+    if (this.generations.isRolledBack(groupView.contacts)) return this.withdraw();
     this.passwords.learn(groupView);
     this.users.notePasswords(this.passwords.acceptedHashes);
     const { proxy } = servers;
     const notes = servers.reconcile(groupView);
+    const processes = servers.supervisors.flatMap(({ server }) => server ?? []);
+    const datasetNotes = this.datasets.reconcile(groupView, processes);
     this.secretController.reconcile(groupView, this.passwords.retirements);
     this.isSettled = servers.work('every') && groupView.health === 'healthy';
     this.tell([
+      ...datasetNotes,
       ...notes,
       ...this.relay.notes,
       ...admitter.notes,
@@ -467,6 +506,10 @@ export class Member {
     if (obstacles !== null) return this.tell(obstacles);
     // A server that the group has removed meanwhile must not start.
     if (this.servers.layouts?.adopt(groupView) === true) return;
+    if (this.generations.isRolledBack(groupView.contacts)) {
+      if (!this.generations.isIdle) return;
+      this.generations.distrustFiles(groupView.contacts);
+    }
     this.passwords.learn(groupView);
     this.servers.begin(groupView.group);
     this.schedule.onEvent();
@@ -498,10 +541,14 @@ export class Member {
   }
 
   private takeOrder(request: AdminRequest, done: AdminCallback): void {
-    const carry = (): void => executeAdminCommand(this.orderContext(), request, done);
+    if (!LOSSY_COMMANDS.includes(request.order))
+      return executeAdminCommand(this.orderContext(), request, done);
     // A member with more of the data may have come back since the last reports.
-    if (LOSSY_COMMANDS.includes(request.order)) this.peers.afterRound(carry);
-    else carry();
+    this.peers.afterRound(() =>
+      executeAdminCommand(this.orderContext(), request, (refusal, results) =>
+        refusal === null ? this.datasets.noteLoss(() => done(null, results)) : done(refusal),
+      ),
+    );
   }
 
   private orderContext(): AdminContext {
@@ -512,6 +559,7 @@ export class Member {
       secretController,
       admitter,
       isRunning: this.phase === 'running',
+      onChange: this.schedule.onEvent,
     };
   }
 }

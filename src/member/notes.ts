@@ -12,6 +12,7 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   // The silent members may be starting too.
   'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
   repairable: [Infinity, REPAIR_WARNING_DELAY_MS],
+  dataset: [Infinity, LOG_DELAY_MS],
   problem: [Infinity, LOG_DELAY_MS],
   'only-copy': [LOG_DELAY_MS, WARNING_DELAY_MS],
   waiting: [LOG_DELAY_MS, WARNING_DELAY_MS],

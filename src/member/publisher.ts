@@ -58,7 +58,14 @@ export class Publisher {
     }
     if (this.hasChanged('answers', [this.revisions.report, access, answerState])) this.push('report');
 
-    const forProxies = [report.list, report.group?.id, shardedLayoutOf(report.group)?.version, addresses];
+    const forProxies = [
+      report.list,
+      report.group?.id,
+      report.identity,
+      report.isEphemeral,
+      shardedLayoutOf(report.group)?.version,
+      addresses,
+    ];
     if (this.hasChanged('proxy report', forProxies))
       this.proxyReport = isSharded(report.list) ? { ...report, servers: [] } : report;
     if (this.hasChanged('routing', [routing, forProxies, access])) {

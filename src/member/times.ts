@@ -24,6 +24,8 @@ export const DISK_SWITCHOVER_RETRY_MS = 3000;
 export const HEARTBEAT_MS = 1000;
 /** A proxy with a working master pings its members only this often, because there may be a thousand proxies. */
 export const PROXY_HEARTBEAT_MS = 5000;
+/** A sidecar that refuses the group, and has not said so for this time, has gone. */
+export const SIDECAR_EXPIRY_MS = 2 * PROXY_HEARTBEAT_MS;
 /** A proxy that has lost one of its members waits this long before it subscribes to all, so that it adds no load to a failover. */
 export const RESUBSCRIBE_DELAY_MS = 1000;
 /** Changes of a report that are not urgent are pushed at most this often. */

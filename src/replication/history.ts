@@ -74,6 +74,11 @@ export class History {
       .slice(0, MAX_ANCESTORS);
   }
 
+  /** The dataset has gone back to an earlier state, which may be from before some of them ended. */
+  forgetAncestors(): void {
+    this.ancestors = [];
+  }
+
   /** Decides whether a replica can continue without a snapshot. */
   decide(request: PsyncRequest): PsyncDecision {
     return decidePsync(request, this.current, this.window);

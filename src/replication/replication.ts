@@ -38,6 +38,8 @@ import { FullSync } from './master/full-sync.js';
 import { LaggingReplicas } from './master/lagging-replicas.js';
 import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
+import type { HistoryEnd } from './dataset/histories.js';
+import { forksOf } from './identity.js';
 import { replicationMemory } from './memory.js';
 import { replicationSection } from './info-section.js';
 import { LastCopyGuard } from './last-copy/last-copy-guard.js';
@@ -147,6 +149,7 @@ export class Replication {
           this.guard.onSynchronised();
           this.group.onSynchronised();
         }
+        if (event === 'reloaded') this.guard.dataset.onReloaded();
         for (const listener of this.datasetListeners) listener(event);
       },
     });
@@ -256,6 +259,19 @@ export class Replication {
   /** The age of a replica's dataset; see {@link ServerRole.dataAgeMs}. */
   get dataAgeMs(): number | null {
     return this.ownRole.dataAgeMs;
+  }
+
+  /** `ShardPosition.writesEnd`, in the oldest history that has the last write. @param maxHistories the number that the position lists */
+  writesEnd(maxHistories: number): HistoryEnd | null {
+    const { history, acknowledged } = this;
+    // Inside a transaction the dataset has writes that are not in the stream yet.
+    const changedUpTo = this.server.propagation.isEmpty ? this.guard.dataset.lastChangeOffset : null;
+    if (changedUpTo === null) return null;
+    const isConfirmed = this.group.machine.leader?.isEstablished === true && acknowledged.reachedOffset > 0;
+    const end =
+      1 + Math.min(changedUpTo, history.offset, isConfirmed ? acknowledged.reachedOffset : Infinity);
+    const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
+    return { replid: (resumable.findLast((each) => each.end >= end) ?? resumable[0]).replid, end };
   }
 
   /** As {@link ServerRole.follow}. */

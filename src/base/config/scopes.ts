@@ -39,6 +39,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'durable-handicap': 'replica-priority',
   'durable-peers': '--members',
   'durable-name': '--self',
+  'dataset-state': 'vedette group start-empty',
   'durable-wish': '--members',
   'durable-wish-version': '--members',
   'durable-witness': '--witness',

@@ -94,7 +94,7 @@ export class Saving {
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
     const version = snapshots.ownVersion;
     // Inside a transaction the dataset has writes that are not in the stream yet, so it is at no position.
-    const frame = snapshots.newFrame(version, server.propagation.isEmpty ? position : null);
+    const frame = snapshots.newFileFrame(version, server.propagation.isEmpty ? position : null);
     const file = new SynchronousSnapshotFile(this.target(this.obstacle), frame);
     if (file.error === null) {
       const walk = snapshots.begin(file, version);
@@ -129,7 +129,7 @@ export class Saving {
     const file: SnapshotFile = new SnapshotFile(
       server.platform,
       this.target(forReplicas === null ? this.obstacle : null),
-      snapshots.newFrame(version, position),
+      snapshots.newFileFrame(version, position),
       server.config.values['rdb-save-incremental-fsync'],
       {
         onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),

@@ -10,7 +10,7 @@ import { accessReader } from './access-marks.js';
 import { NEWEST_REDIS_VERSION } from '../../data/rdb/dialect.js';
 import type { WritableRdbVersion } from '../../data/rdb/format.js';
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
-import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
+import { auxFields, BY_MEMBER_FIELD, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
 import {
   configuredBackLengths,
@@ -83,12 +83,17 @@ export class Snapshots {
     position: StreamPosition | null,
     withFunctions = true,
   ): SnapshotFrame {
-    return this.frame(version, position, withFunctions, false);
+    return this.frame(version, position, withFunctions, 'transfer');
   }
 
   /** The frame of the base of an append-only log. */
   newBaseFrame(version: WritableRdbVersion, position: StreamPosition | null = null): SnapshotFrame {
-    return this.frame(version, position, true, true);
+    return this.frame(version, position, true, 'base');
+  }
+
+  /** The frame of the server's own snapshot file. */
+  newFileFrame(version: WritableRdbVersion, position: StreamPosition | null): SnapshotFrame {
+    return this.frame(version, position, true, 'file');
   }
 
   /** `rdb-version`: the version for data without extensions. */
@@ -117,7 +122,7 @@ export class Snapshots {
     version: WritableRdbVersion,
     position: StreamPosition | null,
     withFunctions: boolean,
-    isAofBase: boolean,
+    purpose: 'transfer' | 'base' | 'file',
   ): SnapshotFrame {
     const { server } = this;
     const aux = auxFields({
@@ -125,8 +130,10 @@ export class Snapshots {
       nowMs: server.platform.clock.nowMs(),
       usedMemoryBytes: server.platform.memory.heapUsedBytes(),
       position,
-      isAofBase,
+      isAofBase: purpose === 'base',
     });
+    const memberId = server.administration?.memberId;
+    if (purpose === 'file' && memberId !== undefined) aux.push([BY_MEMBER_FIELD, memberId]);
     for (const [name, read] of this.ownFields) {
       const value = read();
       if (value !== '') aux.push([name, value]);

@@ -214,6 +214,8 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
       return !isOutOfMemory || run.hasWritten || flags.allowsOutOfMemory ? 'ignore' : null;
     case GateRank.StaleReplica:
       return STALE;
+    case GateRank.Withheld:
+      return null;
     case GateRank.NotLeading:
     case GateRank.Misconfiguration:
     case GateRank.NotEnoughReplicas:

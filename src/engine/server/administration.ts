@@ -8,6 +8,10 @@ export interface Administration {
   beforeDemotion?(): void;
   /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
   readonly isOpenToClients: boolean;
+  /** The id of the group's dataset; null if the member has named none. */
+  readonly datasetId?: string | null;
+  /** The member's id, which the snapshots that this server saves carry. */
+  readonly memberId?: string;
   /** The member may still have to correct the dataset's clock. */
   readonly holdsExpiry?: boolean;
   /** Asked while an automatic rewrite of the AOF is due. Another server of the machine may be rewriting. */

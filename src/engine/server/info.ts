@@ -43,6 +43,7 @@ export const INFO_ORDER = {
   persistence: 40,
   stats: 50,
   replication: 60,
+  dataset: 61,
   consistency: 62,
   sessions: 65,
   migration: 67,

@@ -15,6 +15,7 @@ import { InfoWriter } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { LoadFacts } from './load-facts.js';
 import type { MemberChannel } from './member-channel.js';
+import type { ServedDataset } from './served-dataset.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 import { REWRITE_REQUEST_MS } from './times.js';
 
@@ -43,6 +44,7 @@ export class MemberView {
     private readonly server: Server,
     private readonly replication: Replication,
     private readonly channel: MemberChannel,
+    private readonly dataset: ServedDataset,
   ) {
     this.load = new LoadFacts(server);
     this.slowLog = new SlowLogFeed(server);
@@ -103,6 +105,9 @@ export class MemberView {
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
+    info.field('change_count', this.server.keyspace.dirty);
+    const { restoreRequest } = this.dataset;
+    if (restoreRequest !== '') info.field('restore_request', restoreRequest);
     const slots = this.cluster?.replicatedSlots ?? null;
     if (slots !== null) info.field('replicated_slots', formatRanges(slots));
     return info.toString();
@@ -174,6 +179,7 @@ export class MemberView {
       this.server.datasetClock.correctionMs,
       this.cluster?.view.fingerprint,
       this.slowLog.revision,
+      this.dataset.restoreRequest,
       this.server.runQueue.overload?.command,
     ].join();
   }

@@ -11,6 +11,7 @@
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER REWRITES defer|allow` lets the servers of one machine take turns with automatic rewrites of the AOF.
  * - `MEMBER SNAPSHOTS defer|allow` does the same for the full resynchronizations that they serve.
+ * - `MEMBER BRANCHED id` says that most members have stored the branch that a restore has asked for (served-dataset.ts).
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';

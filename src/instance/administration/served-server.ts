@@ -45,6 +45,7 @@ import {
 } from './protocol.js';
 import { quarantineRefusal } from './quarantine.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
+import { ServedDataset } from './served-dataset.js';
 import { takeOver, takeoverShape } from './takeover.js';
 import { MEMBER_TIMEOUT_MS, POLL_DELAY_MS, STANDSTILL_MS } from './times.js';
 
@@ -61,6 +62,7 @@ export class ServedServer implements Administration {
   readonly view: MemberView;
   isOpenToClients = false;
   private readonly probes: LinkProbes;
+  private readonly dataset: ServedDataset;
   private readonly gate: AccessGate;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
@@ -92,7 +94,8 @@ export class ServedServer implements Administration {
     this.probes = new LinkProbes(server);
     this.gate.close('start');
     server.administration = this;
-    this.view = new MemberView(server, replication, this.channel);
+    this.dataset = new ServedDataset(server, replication);
+    this.view = new MemberView(server, replication, this.channel, this.dataset);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',
@@ -102,6 +105,14 @@ export class ServedServer implements Administration {
       flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'skip_slowlog'],
       handler: (client, request) => this.answerMember(client, request),
     });
+  }
+
+  get datasetId(): string | null {
+    return this.dataset.state?.label.id ?? null;
+  }
+
+  get memberId(): string | undefined {
+    return this.dataset.state?.memberId;
   }
 
   /** The member sends its first correction before it opens the gate, or while the voters elect this server. */
@@ -221,6 +232,10 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'snapshots')) {
       this.maySendSnapshot = !request.isWord(2, 'defer');
       this.replication.fullSync.requestCheck();
+      return reply.ok();
+    }
+    if (request.isWord(1, 'branched')) {
+      this.dataset.confirmBranch(request.text(2));
       return reply.ok();
     }
     if (request.isWord(1, 'silent')) {

@@ -20,6 +20,9 @@ import type { Deadlines } from '../model/schedule.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { PeersOwner } from '../peers/peer-stream.js';
 import { Peers } from '../peers/peers.js';
+import { separatedLabel } from '../../replication/dataset/identity.js';
+import { datasetIdOf } from '../model/dataset.js';
+import { firstKeyring } from '../model/keyring.js';
 import { REPORT_EXPIRY_MS } from '../times.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
 
@@ -179,8 +182,12 @@ export class Admitter {
       secret: machine.platform.hash.sha256Hex(`${folder.state.secret} separated ${describeList(list)}`),
     };
     const names = [...new Set(facts.formerNames.map(rename))].filter((name) => list.names.includes(name));
+    const { hash } = machine.platform;
+    const dataset = datasetIdOf(hash, keyring ?? firstKeyring(hash, secret));
+    const branch = hash.sha256Hex(`${dataset} branch`).slice(0, 40);
     const change = {
       group,
+      identity: { label: separatedLabel(folder.identity.label, { dataset, branch }), replaces: [] },
       secret,
       keyring,
       name: self,

@@ -7,6 +7,7 @@ import {
   isWildcard,
 } from '../../base/platform/numeric-address.js';
 import { asWord, bytesFromText } from '../../base/resp/ascii.js';
+import { DATASET_DIRECTIVE } from '../../instance/administration/served-dataset.js';
 import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
@@ -35,6 +36,7 @@ export interface ConfigurationFacts {
   readonly settings: MemberSettings;
   readonly users: Users;
   readonly passwordHashes: readonly string[];
+  readonly datasetDirective: string;
 }
 
 export type ServerRole =
@@ -66,6 +68,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     ...listeningLines(settings),
     ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
     'appendonly yes',
+    `${DATASET_DIRECTIVE} ${word(facts.datasetDirective)}`,
     ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
     ...memberLines(facts),

@@ -8,6 +8,8 @@
  * - `changes.json`: the ledger of users and settings, as an append-only file.
  * - `sentinel.conf`: the announced master, its epoch, and the external replicas.
  * - `witness.json`: a witness's vote.
+ * - `generations.json`: how far the volumes of this member and its peers have got.
+ * - `known-files.txt`: the data files beside the AOF that do not keep the server from starting.
  * - `load-failure.txt`: why the server could not load its data.
  */
 import * as v from 'valibot';
@@ -17,6 +19,9 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { SHARD_DIRECTORY } from '../../instance/administration/member-directory.js';
+import type { DatasetDirective } from '../../instance/administration/served-dataset.js';
+import { foundingLabel } from '../../replication/dataset/identity.js';
+import { datasetIdOf, groupIdentityShape, isWithheld, type GroupIdentity } from '../model/dataset.js';
 import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
 import { ServeError } from '../model/errors.js';
 import { layoutVoteShape, shardIdFields, shardName, type LayoutVote, type ShardId } from '../model/layout.js';
@@ -42,6 +47,8 @@ export interface MemberState {
   /** Absent until the members have noted their names. Its secret is the one above, which earlier releases read. */
   readonly keyring?: Keyring;
   readonly group: Group | null;
+  /** Absent while the dataset is on the branch of its founding. */
+  readonly identity?: GroupIdentity;
   /** This member has founded the group, and its server has not led yet. */
   readonly isFounding: boolean;
   /** An earlier release has completed its copy of another server in this directory. */
@@ -72,6 +79,7 @@ const stateShape: Shape<MemberState> = v.object({
   keyring: v.optional(keyringShape),
   hasLeft: v.optional(v.boolean()),
   group: v.nullable(groupShape),
+  identity: v.optional(groupIdentityShape),
   isFounding: v.boolean(),
   hasMovedIn: v.boolean(),
   wasListed: v.boolean(),
@@ -92,6 +100,9 @@ export class Folder extends ServerFiles {
   /** Set if the file of the state is damaged, or has gone from a member's folder. The state is then a new one, which is not on disk. */
   stateProblem: string | null = null;
   readonly statePath: string;
+  /** Each report has the identity, and a digest gives its id. */
+  private derived: { readonly state: MemberState; readonly identity: GroupIdentity } | null = null;
+
   /** Reads the state, or makes a new one. @throws ServeError */
   constructor(
     private readonly platform: Platform,
@@ -121,6 +132,33 @@ export class Folder extends ServerFiles {
     const { secret, keyring } = this.state;
     // An earlier release keeps the keyring in the file when it changes the secret.
     return keyring?.secret === secret ? keyring : firstKeyring(this.platform.hash, secret);
+  }
+
+  /** Has a meaning only with a group. */
+  get identity(): GroupIdentity {
+    const { state } = this;
+    if (this.derived?.state !== state) {
+      const id = datasetIdOf(this.platform.hash, this.keyring);
+      // An earlier release keeps the stored one when it separates the group.
+      const identity =
+        state.identity?.label.id === id ? state.identity : { label: foundingLabel(id), replaces: [] };
+      this.derived = { state, identity };
+    }
+    return this.derived.identity;
+  }
+
+  get isWithheld(): boolean {
+    return isWithheld(this.state.group, this.identity);
+  }
+
+  /** The value of the servers' `dataset-state`. */
+  get datasetDirective(): string {
+    const { identity, isWithheld, state } = this;
+    return JSON.stringify({
+      label: identity.label,
+      isWithheld,
+      memberId: state.id,
+    } satisfies DatasetDirective);
   }
 
   /** Saves a change, and repeats that until it succeeds. Does nothing while another change is being saved. */

@@ -9,6 +9,7 @@ import { parseState } from '../../failover/durable/persistent-state.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import { GroupFile } from '../../replication/group/group-file.js';
 import type { MemberSettings, PartKind } from '../model/settings.js';
+import { dataFilesIn } from './data-files.js';
 
 const PRIVATE = 0o600;
 const GROUP_FILE = 'durable-group.json';
@@ -58,6 +59,11 @@ export class ServerFiles {
   /** As {@link rewrite}, for the files of {@link voterPaths}. */
   rewriteVotes(change: (text: string) => string): void {
     for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
+  }
+
+  /** @throws the system's error */
+  markVotesAsCopied(): void {
+    for (const path of this.voterPaths) new GroupFile(this.disk, path).markAsCopiedSync();
   }
 
   get groupFilePath(): string {
@@ -114,6 +120,21 @@ export class ServerFiles {
 
   get hasSnapshot(): boolean {
     return this.has(this.location.config.snapshotFile);
+  }
+
+  /** The data files that the server would neither load nor write. @throws the system's error */
+  get unknownDataFiles(): string[] {
+    const { directory, config } = this.location;
+    if (this.disk.statusSync(directory) === null) return [];
+    const known = [config.snapshotFile, config.oldLogFile].map((name) => join(directory, name));
+    known.push(...this.logPaths());
+    // Beside data that the server loads, another snapshot is most likely a copy of them.
+    const hasData = this.hasLog || this.hasSnapshot;
+    return dataFilesIn(this.disk, directory).filter(
+      (path) =>
+        !known.includes(join(directory, path)) &&
+        (!hasData || /^(?!.*(damaged|lost|rewound)-).*\.aof$/.test(path)),
+    );
   }
 
   get hasNodesFile(): boolean {

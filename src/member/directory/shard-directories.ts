@@ -1,17 +1,20 @@
 /** Deletes the directory of a shard, or sets it aside for a time. decisions/removal.ts decides which. */
-import { basename, join } from 'node:path';
+import { basename, join, sep } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { hasExpired } from '../decisions/removal.js';
 import type { ShardId } from '../model/layout.js';
+import type { OperatorConfig } from '../model/settings.js';
 import type { Note } from '../model/note-kinds.js';
 import { SET_ASIDE_RETENTION_MS } from '../times.js';
+import { dataFilesIn } from './data-files.js';
 import type { Folder } from './folder.js';
 import { moveTree, timestampOf } from './server-files.js';
 
 const SET_ASIDE = /^shard-\d+\.removed-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d+)Z$/;
 /** What a server or its repair has saved from being overwritten. */
 const RESCUED = /^(lost-|replaced-|damaged-)/;
+const KEPT_FOR_GOOD = 'which only an operator deletes.';
 const RETENTION_DAYS = SET_ASIDE_RETENTION_MS / 86_400_000;
 
 export class ShardDirectories {
@@ -22,36 +25,38 @@ export class ShardDirectories {
     private readonly platform: Pick<Platform, 'disk' | 'clock'>,
     private readonly folder: Folder,
     private readonly directory: string,
+    private readonly config: OperatorConfig,
     private readonly log: Logger,
   ) {}
 
-  /** @param reason continues the directory's name in a sentence. @throws the system's error */
-  setAside(shard: ShardId, reason: string): void {
+  /** For the directory of a server that may have writes which the group lacks. @throws the system's error */
+  setAside(shard: ShardId): void {
     const { disk, clock } = this.platform;
     const path = this.folder.directoryOf(shard);
-    const files = this.folder.filesOf(shard);
-    if (
-      files.logPaths().length === 0 &&
-      !files.hasLog &&
-      !files.hasNodesFile &&
-      !files.hasGroupRecord &&
-      !this.hasRescuedFiles(path)
-    )
-      return disk.removeTreeSync(path);
+    this.keepLastingFiles(path);
+    if (!this.hasServerFiles(shard)) return disk.removeTreeSync(path);
     const target = `${path}.removed-${timestampOf(clock.nowMs())}`;
     moveTree(disk, path, target);
     this.names = null;
     this.log.warning(
-      `${path} ${reason}. It was moved to ${target}, and is kept for at least ${RETENTION_DAYS} days.`,
+      `${path} may have writes that the group lacks. It was moved to ${target}, and is kept for at least ${RETENTION_DAYS} days.`,
     );
+  }
+
+  /** Makes room for a new server. This member has written nothing that is there. @throws the system's error */
+  clear(shard: ShardId): void {
+    const { disk, clock } = this.platform;
+    const path = this.folder.directoryOf(shard);
+    if (!this.hasServerFiles(shard) && this.lastingNamesIn(path).length === 0)
+      return disk.removeTreeSync(path);
+    const target = `${path}.kept-${timestampOf(clock.nowMs())}`;
+    moveTree(disk, path, target);
+    this.log.warning(`${path} is not from this group. It was moved to ${target}, ${KEPT_FOR_GOOD}`);
   }
 
   /** @throws the system's error */
   delete(shard: ShardId): void {
-    const path = this.folder.directoryOf(shard);
-    if (this.hasRescuedFiles(path))
-      this.setAside(shard, 'has files that were saved from an earlier incident');
-    else this.platform.disk.removeTreeSync(path);
+    this.remove(this.folder.directoryOf(shard));
   }
 
   /** Deletes what has been kept long enough, and names the rest. @throws the system's error */
@@ -66,7 +71,7 @@ export class ShardDirectories {
       const isExpired = hasExpired(setAsideAtMs, clock.nowMs(), isGroupSettled);
       if (isExpired) {
         this.log.notice(`Deleting ${path}, because it has been kept for ${RETENTION_DAYS} days.`);
-        disk.removeTreeSync(path);
+        this.remove(path);
       }
       if (isExpired || disk.statusSync(path) === null) {
         this.names = null;
@@ -82,11 +87,35 @@ export class ShardDirectories {
     });
   }
 
-  private hasRescuedFiles(path: string): boolean {
+  private remove(path: string): void {
+    this.keepLastingFiles(path);
+    this.platform.disk.removeTreeSync(path);
+  }
+
+  private keepLastingFiles(path: string): void {
+    const { disk, clock } = this.platform;
+    const names = this.lastingNamesIn(path);
+    if (names.length === 0) return;
+    const target = join(this.directory, `${basename(path).split('.')[0]}.kept-${timestampOf(clock.nowMs())}`);
+    disk.makeDirectorySync(target);
+    for (const name of names) moveTree(disk, join(path, name), join(target, name));
+    this.log.warning(`Moved ${names.join(', ')} from ${path} to ${target}, ${KEPT_FOR_GOOD}`);
+  }
+
+  /** What was saved from an incident, and the data files beside the AOF, which may be an operator's. */
+  private lastingNamesIn(path: string): string[] {
     const { disk } = this.platform;
-    return (
-      disk.statusSync(path)?.isDirectory === true &&
-      disk.listDirectorySync(path).some((name) => RESCUED.test(name))
+    if (disk.statusSync(path)?.isDirectory !== true) return [];
+    const logPrefix = this.config.manifestFile.replace(/manifest$/, '');
+    const others = dataFilesIn(disk, path).filter(
+      (name) => !name.startsWith(logPrefix) && !name.startsWith('rewound-'),
     );
+    const rescued = disk.listDirectorySync(path).filter((name) => RESCUED.test(name));
+    return [...new Set([...rescued, ...others.map((name) => name.split(sep)[0])])];
+  }
+
+  private hasServerFiles(shard: ShardId): boolean {
+    const files = this.folder.filesOf(shard);
+    return files.logPaths().length > 0 || files.hasLog || files.hasNodesFile || files.hasGroupRecord;
   }
 }

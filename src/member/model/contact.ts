@@ -18,6 +18,9 @@ export type ContactState =
       readonly keyring?: Keyring;
       readonly grantsTurn?: boolean;
       readonly routing?: Routing;
+      /** The generation of its volume, and the highest that it has heard of this member's (admission/volume-generations.ts). */
+      readonly generation?: number;
+      readonly rememberedGeneration?: number;
     }
   | {
       readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed' | 'old-release';

@@ -22,6 +22,8 @@ const NOTE_KINDS = [
   'fault',
   // A problem that a member fixes by itself, if the others work.
   'repairable',
+  // The group may stand in for one with other data.
+  'dataset',
   'problem',
 ] as const;
 

@@ -10,6 +10,7 @@ import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
 import { count, hex, type Shape, type Shaped } from '../../base/platform/json-shapes.js';
+import { groupIdentityShape, signShape } from './dataset.js';
 import {
   isSameShard,
   layoutShape,
@@ -43,6 +44,8 @@ export const groupShape = v.object({
     quorum: count,
   }),
   layout: v.nullable(layoutShape),
+  /** It was founded empty despite these (decisions/empty-start.ts). */
+  signs: v.optional(v.array(signShape)),
 });
 export type Group = Shaped<typeof groupShape>;
 export type GroupSize = Group['size'];
@@ -291,6 +294,16 @@ export const reportShape = v.object({
   shardLabel: v.string(),
   memory: v.optional(machineMemoryShape),
   group: v.nullable(groupShape),
+  /** Absent before the formation, and in version 6. */
+  identity: v.optional(groupIdentityShape),
+  /** What this member finds, until its group serves. */
+  signs: v.optional(v.array(signShape)),
+  /** An operator has consented to a founding without the files among the signs. */
+  ignoresFiles: flag,
+  /** The member has `--ephemeral`. No sign holds its group back, and sidecars follow it whichever they have served. */
+  isEphemeral: flag,
+  /** The datasets that the sidecars which refuse this group have served. */
+  awaitedDatasets: v.optional(v.array(hex)),
   /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
   roster: v.nullable(hex),
   /** The member can vote in this job alone. Absent if its directory still has a vote from the other one. */

@@ -22,13 +22,15 @@ export interface AccessSettings {
   readonly listenTls: (() => TlsServerSettings) | null;
   /** Absent where the system sets none. */
   readonly limits?: ProcessLimits;
+  /** `--ephemeral` */
+  readonly isEphemeral?: boolean;
   /** These come before the settings that the proxy gets from the others. */
   readonly proxy?: ProxySettings;
 }
 
 export interface FrontSettings extends AccessSettings {
-  /** An existing folder for the members' last addresses. Without it a start needs a name server. */
-  readonly addressDirectory?: string;
+  /** An existing directory for the members' last addresses and the id of their dataset. */
+  readonly directory?: string;
 }
 
 export interface MemberSettings extends AccessSettings {

@@ -231,8 +231,14 @@ export class PeerStream {
     if (isFirst || this.roundTripMs < CLOCK_SAMPLE_LIMIT_MS)
       this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
     if (isFirst && this.owner.topic === undefined) this.owner.onChange();
-    if (pong.offset !== null && pong.offset !== offsetIn(contact.report))
-      this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
+    const { offset, generation } = pong;
+    const hasMoved = offset !== null && offset !== offsetIn(contact.report);
+    if (hasMoved || generation !== contact.generation)
+      this.contact = {
+        ...contact,
+        generation,
+        report: hasMoved ? withOffset(contact.report, offset) : contact.report,
+      };
   }
 
   private take(answer: PeerAnswer | Error, round: number): void {
@@ -264,7 +270,20 @@ export class PeerStream {
       if (unsupported !== null && this.owner.request(this.name).sender !== null)
         return { kind: 'old-release', reason: `it ${unsupported}`, runId: report.runId };
       const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
-      return { kind: 'answered', report: kept, secret, keyring, grantsTurn, routing };
+      const { rememberedGeneration } = answer;
+      const former = this.contact;
+      const generation =
+        former.kind === 'answered' && former.report.runId === report.runId ? former.generation : undefined;
+      return {
+        kind: 'answered',
+        report: kept,
+        secret,
+        keyring,
+        grantsTurn,
+        routing,
+        generation,
+        rememberedGeneration,
+      };
     }
     const code = answer instanceof ReplyError ? answer.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };

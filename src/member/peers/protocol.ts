@@ -3,7 +3,7 @@
  *
  * With `subscribes` the connection becomes a stream. The member pushes a new answer, inside an array, whenever it would answer the last
  * request differently. It pushes the next one only after another command, so a subscriber that falls behind gets the latest state and no queue.
- * `PING` is the heartbeat. Its reply has the member's wall clock and its server's offset.
+ * `PING` is the heartbeat. Its reply has the member's wall clock, its server's offset, and the generation of its volume.
  *
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
@@ -53,6 +53,8 @@ const ORDERS = [
   'force-layout',
   'empty-shard',
   'adopt-slots',
+  'start-empty',
+  'adopt-sidecars',
 ] as const;
 export type Order = (typeof ORDERS)[number];
 export type AdminRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
@@ -73,6 +75,8 @@ export interface PeerRequest extends PasswordLogin {
   readonly wantsSecret: boolean;
   /** The sending member, and a text that begins with its run id and changes with its report. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
+  /** The `id` in the sender's report. The answer has the highest generation of its volume that the receiver has heard. */
+  readonly senderId?: string;
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
   readonly hasReport?: boolean;
@@ -96,6 +100,8 @@ export interface PeerRequest extends PasswordLogin {
   readonly wantsWaits?: boolean;
   /** From a `--proxy-only`, because the members cannot ask it. */
   readonly waits?: ProxyWaits;
+  /** From a `--proxy-only` that refuses the receiver's group: the dataset that it has served. */
+  readonly expectedDataset?: string;
   readonly subscribes?: Topic;
   /** Asks for the machine heartbeat. */
   readonly wantsPulse?: boolean;
@@ -116,6 +122,7 @@ export interface PeerAnswer {
   readonly position?: Position | null;
   readonly fileLogins?: FileLogins;
   readonly grantsTurn?: boolean;
+  readonly rememberedGeneration?: number;
   readonly slowLog?: SharedSlowLog;
   /** Those of the member's proxy, and of each `--proxy-only` that it hears from. */
   readonly waits?: readonly ProxyWaits[];
@@ -139,6 +146,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   passwordProofs: v.optional(v.array(hex)),
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
+  senderId: v.optional(hex),
   order: v.nullable(v.picklist(ORDERS)),
   hasReport: v.optional(v.boolean()),
   subject: v.optional(v.string()),
@@ -153,6 +161,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   fileLogins: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
   waits: v.optional(waitsShape),
+  expectedDataset: v.optional(hex),
   subscribes: v.optional(v.picklist(TOPICS)),
   wantsPulse: v.optional(v.boolean()),
 });
@@ -172,6 +181,7 @@ export const answerShape: Shape<SentAnswer> = v.object({
   position: v.nullish(positionShape),
   fileLogins: v.optional(v.object({ digest: v.string(), users: v.array(assignmentShape) })),
   grantsTurn: v.optional(v.boolean()),
+  rememberedGeneration: v.optional(count),
   slowLog: v.optional(sharedSlowLogShape),
   waits: v.optional(v.array(waitsShape)),
   changes: v.optional(
@@ -197,15 +207,24 @@ export interface Pong {
   readonly nowMs: number;
   /** Null while no server answers. */
   readonly offset: number | null;
+  /** Absent in version 6. */
+  readonly generation?: number;
 }
 
-export function formatPong({ nowMs, offset }: Pong): string {
-  return `+PONG ${Math.round(nowMs)} ${offset ?? '-'}\r\n`;
+export function formatPong({ nowMs, offset, generation = 0 }: Pong): string {
+  return `+PONG ${Math.round(nowMs)} ${offset ?? '-'} ${generation}\r\n`;
 }
 
 export function parsePong(reply: Reply): Pong | null {
-  const match = typeof reply === 'string' ? /^PONG (-?\d{1,16}) (\d{1,16}|-)/.exec(reply) : null;
-  return match && { nowMs: Number(match[1]), offset: match[2] === '-' ? null : Number(match[2]) };
+  const match =
+    typeof reply === 'string' ? /^PONG (-?\d{1,16}) (\d{1,16}|-)(?: (\d{1,15}))?/.exec(reply) : null;
+  return (
+    match && {
+      nowMs: Number(match[1]),
+      offset: match[2] === '-' ? null : Number(match[2]),
+      generation: Number(match[3] ?? 0),
+    }
+  );
 }
 
 /** @param known the last report that this connection has brought, if any */

@@ -22,6 +22,7 @@ import {
 } from '../times.js';
 import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
+import { ForeignFiles } from './foreign-files.js';
 
 /** A volume that is away for a moment gives this error for sound files. */
 const MAY_PASS = /Input\/output error/;
@@ -40,6 +41,7 @@ export interface RepairContext {
 export class Repair {
   isFsyncOverdue = false;
   private readonly files: DamagedFiles;
+  private readonly foreignFiles: ForeignFiles;
   readonly check: DiskCheck;
   private damage: Damage | null = null;
   private damagedSinceMs: number;
@@ -60,6 +62,9 @@ export class Repair {
       settings,
       context.serverFiles,
       () => folder.state.isFounding,
+    );
+    this.foreignFiles = new ForeignFiles(machine.platform, settings, context.serverFiles, () =>
+      context.onChange(),
     );
     this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
     const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
@@ -103,6 +108,11 @@ export class Repair {
     if (this.isFsyncOverdue) {
       const text = `An fsync of ${self} in ${directory} is stuck. Until it completes, this member cannot take part in a failover. Repair that disk, and do not stop any other member.`;
       return { title: 'A member has a hanging disk', text, command: null };
+    }
+    const { found } = this.foreignFiles;
+    if (found !== null) {
+      const text = `${self} does not start its server, because it has not written ${found}, and would load its AOF instead. Move that file away, and the member resumes automatically. To use its data, start a new group with only that file in one member's directory.`;
+      return { title: 'A member has a data file that it has not written', text, command: null };
     }
     if (this.damage === null) return null;
     if (this.damage.lacksDatabases === true) {
@@ -154,7 +164,7 @@ export class Repair {
     if (this.check.problem !== null) return false;
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
     const found = this.files.find();
-    if (found === null) return true;
+    if (found === null) return this.foreignFiles.allowsStart(this.context.folder.state.id);
     if (this.damage === null) this.damagedSinceMs = this.nowMs;
     this.retryMs = this.damage === null ? RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
     this.retryAtMs = this.nowMs + this.retryMs;

@@ -69,6 +69,17 @@ export abstract class Servers {
     this.proxy.onRouteChange = onChange;
   }
 
+  /** A text that changes with the writes and votes of the servers; null unless one does its share. */
+  get activity(): string | null {
+    if (!this.work('some')) return null;
+    const parts = this.supervisors.map(({ server, controller }) => {
+      const info = server?.view?.info;
+      const record = controller?.witness?.record;
+      return [info?.get('change_count'), info?.get('durable_term'), record?.term.number, record?.version];
+    });
+    return parts.join();
+  }
+
   /** Whether some of the servers do their share, or all. */
   work(which: 'some' | 'every'): boolean {
     return this.supervisors[which](({ condition }) => condition?.works === true);

@@ -44,6 +44,7 @@ export class ShardServers extends Servers {
     this.context.machine.platform,
     this.context.folder,
     this.context.settings.directory,
+    this.context.settings.config,
     this.context.log,
   );
   private readonly conditions = new ConditionTimer<'healthy'>(this.context.schedule);
@@ -180,9 +181,9 @@ export class ShardServers extends Servers {
     );
     if (folder.pending !== null || ended.length + added.length === 0) return;
     for (const [{ shard }, state] of ended)
-      if (state === 'kept') this.directories.setAside(shard, 'may have writes that the group lacks');
+      if (state === 'kept') this.directories.setAside(shard);
       else this.directories.delete(shard);
-    for (const shard of added) this.directories.setAside(shard, 'is not from this group');
+    for (const shard of added) this.directories.clear(shard);
     const kept = shards.filter((each) => !ended.some(([{ shard }]) => isSameShard(shard, each)));
     folder.save(
       { shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] },

@@ -63,6 +63,7 @@ export class Supervisor {
         settings,
         users,
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
+        datasetDirective: shared.folder.datasetDirective,
       }),
       hasIntactFiles: () => !repair.hasFailingDisk,
       mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),

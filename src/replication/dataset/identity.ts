@@ -11,7 +11,7 @@
 import * as v from 'valibot';
 import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
 
-export const BRANCH_CAUSES = ['founding', 'separate', 'restore', 'accept-loss'] as const;
+export const BRANCH_CAUSES = ['founding', 'start-empty', 'separate', 'restore', 'accept-loss'] as const;
 export type BranchCause = (typeof BRANCH_CAUSES)[number];
 
 export const originShape = v.object({ dataset: hex, branch: hex });
@@ -75,6 +75,15 @@ export function labelAfterRestore(
   origin: Origin | null,
 ): DatasetLabel {
   return { id: label.id, branch: nextBranch(label, branchId, 'restore', origin) };
+}
+
+/** For a new group that has waited because of signs of other data. @param origin the dataset that an operator has given up */
+export function labelAfterEmptyStart(
+  label: DatasetLabel,
+  branchId: string,
+  origin: Origin | null,
+): DatasetLabel {
+  return { id: label.id, branch: nextBranch(label, branchId, 'start-empty', origin) };
 }
 
 export function originOf({ id, branch }: DatasetLabel): Origin {

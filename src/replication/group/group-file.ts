@@ -60,6 +60,12 @@ export class GroupFile {
     this.disk.replaceFileSync(this.path, content, FILE_MODE);
   }
 
+  /** Makes the file, if it exists, read as a copy. @throws the system's error */
+  markAsCopiedSync(): void {
+    const origin = this.presentOrigin();
+    this.editSync((text) => text.replace(origin, '<>'));
+  }
+
   private text(): string {
     return textOfReplacedFile(this.disk.readFileSync(this.path)).toString('latin1');
   }

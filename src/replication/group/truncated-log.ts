@@ -21,11 +21,13 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     const loss = directory.watermark.findLoss(directory.manifest);
     if (loss === null) return null;
     const isOnlyCopy = values['min-replicas-to-acknowledge'] === 0 && server.role === 'master';
-    if (isOnlyCopy ? !loss.isAccepted && !loss.isRestoredCopy : loss.isGap) return loss.text;
+    // A disk that has lost writes can look like a restored copy, so a member leaves that to its operator.
+    const isRestoredCopy = loss.isRestoredCopy && server.administration === null;
+    if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap) return loss.text;
     // The watermark goes last, so that a crash in between does not erase the evidence.
     new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
     disk.unlinkSync(directory.watermark.path);
-    if (isOnlyCopy && loss.isRestoredCopy) {
+    if (isOnlyCopy && isRestoredCopy) {
       server.log.warning(
         'The AOF is a restored copy of a running server. It lacks the writes after the time of that copy.',
       );

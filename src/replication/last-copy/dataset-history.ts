@@ -23,26 +23,36 @@ export class DatasetHistory {
   /** The dataset is still exactly at this end of an ancestor. */
   private loadedAncestor: PreviousHistory | null = null;
 
-  /** @param isStored whether snapshots get the histories */
+  /** @param isPlain whether this is a guarded server without a member */
   constructor(
     private readonly server: Server,
     private readonly persistence: Persistence,
     private readonly history: History,
-    isStored: () => boolean,
+    isPlain: () => boolean,
   ) {
     server.cronTasks.push(() => this.noteChanges());
     persistence.snapshots.ownFields.set(BY_REPLICA_FIELD, () =>
-      isStored() && server.role === 'replica' ? '1' : '',
+      isPlain() && server.role === 'replica' ? '1' : '',
     );
     persistence.snapshots.ownFields.set(HISTORIES_FIELD, () => {
       const hasPosition = persistence.snapshots.streamPosition() !== null;
-      return isStored() ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
+      const isStored = isPlain() || server.administration !== null;
+      return isStored ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
     });
   }
 
   get hasChanges(): boolean {
     this.noteChanges();
     return this.isChanged;
+  }
+
+  /** No change lies after this offset. Null if no offset counts the last one. */
+  get lastChangeOffset(): number | null {
+    this.noteChanges();
+    const { backlog } = this.history.stream;
+    if (this.changedUpTo !== Infinity) return this.changedUpTo;
+    // A change since the beginning of the backlog would have been counted.
+    return backlog === null ? null : backlog.first - 1;
   }
 
   get keys(): KeyCounts {
@@ -66,14 +76,20 @@ export class DatasetHistory {
   onStarted(): void {
     const { lastLoadedPosition: last, loadedEnding, isLoadedAhead } = this.persistence.aof;
     const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
-    const stored = parseHistories(this.server.keyspace.loadedFields.get(HISTORIES_FIELD) ?? '');
-    this.history.addAncestors([...logged, ...this.history.forksBefore(last?.replid ?? ''), ...stored]);
+    this.history.addAncestors([...logged, ...this.history.forksBefore(last?.replid ?? '')]);
     this.onReplaced();
     if (loadedEnding !== 'unplaced' && !isLoadedAhead) this.loadedAncestor = logged.at(0) ?? null;
   }
 
+  /** The server has loaded its log again, as after a rewind. */
+  onReloaded(): void {
+    this.history.forgetAncestors();
+    this.takeStoredHistories();
+  }
+
   onReplaced(): void {
-    for (const name of [HISTORIES_FIELD, BY_REPLICA_FIELD]) this.server.keyspace.loadedFields.delete(name);
+    this.takeStoredHistories();
+    this.server.keyspace.loadedFields.delete(BY_REPLICA_FIELD);
     this.isChanged = false;
     this.changeCount = this.server.keyspace.dirty;
     this.changedUpTo = this.history.offset;
@@ -95,6 +111,12 @@ export class DatasetHistory {
   /** Whether the stream leads from the point to the present dataset without a gap. */
   isInStream({ ownIndex }: SharedPoint): boolean {
     return ownIndex <= forksOf(this.history.identity).length && this.changedUpTo !== Infinity;
+  }
+
+  private takeStoredHistories(): void {
+    const { loadedFields } = this.server.keyspace;
+    this.history.addAncestors(parseHistories(loadedFields.get(HISTORIES_FIELD) ?? ''));
+    loadedFields.delete(HISTORIES_FIELD);
   }
 
   /** Null if the backlog does not reach back to the offset. */

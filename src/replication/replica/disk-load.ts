@@ -184,8 +184,10 @@ export class DiskLoad implements SnapshotLoad {
 
   /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so it is removed. */
   private renewSnapshot(): void {
-    const { config, platform, log } = this.context.server;
+    const { config, platform, log, administration, persistenceStatus } = this.context.server;
     const { path } = this.context.persistence.saving;
+    // In a member's directory it may be an operator's file, unless this process has saved it.
+    if (administration !== null && persistenceStatus.saves === 0) return;
     if (config.values.save.length > 0) return this.context.persistence.saving.schedule();
     try {
       if (platform.disk.statusSync(path)?.isFile === true) platform.disk.unlinkSync(path);

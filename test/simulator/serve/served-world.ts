@@ -7,6 +7,7 @@ import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../../src/ba
 import { watchMembersFile } from '../../../src/member/addresses/members-file.js';
 import { Front } from '../../../src/member/front.js';
 import { Member } from '../../../src/member/member.js';
+import type { Sign } from '../../../src/member/model/dataset.js';
 import { ServeError } from '../../../src/member/model/errors.js';
 import { shardName } from '../../../src/member/model/layout.js';
 import {
@@ -57,6 +58,9 @@ export interface ServedOptions {
   readonly isDiscoveryOpen?: boolean;
   readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
   readonly refusesWhenCutOff?: boolean;
+  readonly isEphemeral?: boolean;
+  /** What the member's backup location shows. */
+  readonly backupSign?: Sign;
   /** `--maxmemory` */
   readonly maxMemoryBytes?: number;
   /** The machine's memory, from which a member with `--shards` derives its budget. */
@@ -145,6 +149,7 @@ export class ServedWorld {
       machine.member = member;
       this.parts.proxyOwners.set(host, member);
       process.processes.onSignal('SIGTERM', () => member.stop());
+      if (options.backupSign !== undefined) member.noteBackupSign(options.backupSign);
       member.start();
     } catch (error) {
       if (!(error instanceof ServeError)) throw error;
@@ -450,5 +455,5 @@ function accessOf(options: ServedOptions, passwords: () => readonly string[]): A
     options.isCluster === true,
     options.shardCount,
   );
-  return { list, bindHost: '0.0.0.0', passwords, listenTls: null };
+  return { list, bindHost: '0.0.0.0', passwords, listenTls: null, isEphemeral: options.isEphemeral };
 }

@@ -97,7 +97,7 @@ describe('a proxy that is no member', () => {
 
   test('starts again without a name server, and follows a failover', () => {
     const world = formed();
-    const settings = { addressDirectory: '/' };
+    const settings = { directory: '/' };
     withFront(world, settings).advance(1000);
     world.virtualWorld.host('front').powerLoss();
     world.virtualWorld.network.names.addFault({ names: null, delayMs: 60_000, fails: true });
@@ -111,14 +111,6 @@ describe('a proxy that is no member', () => {
     world.advance(500);
     const replies = clientOf(world, 'front', 6380).codes(LOGIN, 'GET a', 'SET a 2', 'INFO replication');
     expect(replies).toEqual(['OK', '1', 'READONLY', expect.stringContaining('role:slave')]);
-  });
-
-  test('serves a group that was set up anew', () => {
-    const world = withFront(formed());
-    call(world, 'front', 'INCR', 'n');
-    for (const host of THREE.members) world.loseDisk(host);
-    formed(THREE, world).advance(5000);
-    expect(call(world, 'front', 'INCR', 'n')).toBe(1);
   });
 });
 

@@ -1,5 +1,6 @@
 /** Sends an admin command to a member, and waits until the group serves. */
 import { delay } from '../../../base/platform/delay.js';
+import { isWithheld } from '../../../member/model/dataset.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
@@ -16,6 +17,17 @@ export async function separate(access: MemberAccess, screen: Screen, member: Mem
   const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
   screen.line(
     `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` shows whether it is available, or what it is waiting for.`,
+  );
+}
+
+/** @throws ServeError */
+export async function startEmpty(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await access.ask(member, 'start-empty');
+  const { group, identity } = await untilReport(access, member, ({ isReady }) => isReady);
+  screen.line(
+    isWithheld(group, identity)
+      ? `The group has formed without those files, but still waits because of its backup location. See \`vedette status ${member}\`.`
+      : 'The group serves clients now, without the other data. No file or backup was deleted.',
   );
 }
 

@@ -12,7 +12,7 @@ export interface OrderWords {
 
 export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
 
-const DISCARDING = ['accept-loss', 'resync'];
+const DISCARDING = ['accept-loss', 'resync', 'start-empty', 'adopt-sidecars'];
 
 /** @param text as a member writes it, with a member's name at its end */
 export function orderStep(text: string, { program, options }: OrderWords, nameOf = shortName): CommandStep {

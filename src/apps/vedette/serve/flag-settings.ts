@@ -26,7 +26,6 @@ import { ServeError } from '../../../member/model/errors.js';
 import {
   addressOf,
   checkedList,
-  CLIENT_PORT,
   dataMembers,
   parseMemberNames,
   SHARD_SIZE,
@@ -85,22 +84,6 @@ export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
   );
 }
 
-/** The list of a `--proxy-only` if its `--port` does not apply to the members; null if that gives no other valid list. */
-export function listAtDefaultPort(
-  platform: Platform,
-  flags: ServeFlags,
-  list: MemberList,
-): MemberList | null {
-  try {
-    const other = listOf(platform, { ...flags, port: CLIENT_PORT });
-    return other.names.every((name) => list.names.includes(name)) ? null : other;
-  } catch (error) {
-    // For example, `a,a:6379` would name one member twice.
-    if (error instanceof ServeError && error.code === 'BAD_LIST') return null;
-    throw error;
-  }
-}
-
 /** The lines of `--password-file`, or the one password of `--password` or the environment. @throws PasswordFileError */
 function passwordsIn(
   platform: Platform,
@@ -140,6 +123,7 @@ export function accessSettings(
   return {
     list,
     proxy: proxySettings(flags),
+    isEphemeral: flags.ephemeral,
     bindHost: bindHosts[0],
     otherBindHosts: bindHosts.slice(1),
     passwords,

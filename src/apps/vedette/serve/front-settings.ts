@@ -1,16 +1,14 @@
-/** The settings of `--proxy-only` that concern files: its Unix socket, and the folder for the members' addresses. */
+/** The settings of `--proxy-only` that concern files: its Unix socket, and the directory in which it remembers its group. */
 import { join } from 'node:path';
 import type { Logger } from '../../../base/log/logger.js';
-import { isNumericAddress } from '../../../base/platform/numeric-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { addressOf } from '../../../member/model/member-list.js';
 import type { AccessSettings, FrontSettings } from '../../../member/model/settings.js';
 import type { ServeFlags } from './serve-command.js';
 
 /** Apart from the files of a member, which may have the same `--dir`. */
-export const PROXY_DIRECTORY = 'proxy';
+const PROXY_DIRECTORY = 'proxy';
 
 /** @throws ServeError */
 export async function frontSettings(
@@ -20,15 +18,14 @@ export async function frontSettings(
   log: Logger,
 ): Promise<FrontSettings> {
   if (flags.socket !== undefined) await checkSocket(platform, flags.socket);
-  if (access.list.names.every((name) => isNumericAddress(addressOf(name, 'clients').host))) return access;
-  const addressDirectory = platform.disk.absolutePath(join(flags.dir, PROXY_DIRECTORY));
+  const directory = platform.disk.absolutePath(join(flags.dir, PROXY_DIRECTORY));
   try {
-    platform.disk.makeDirectorySync(addressDirectory);
-    return { addressDirectory, ...access };
+    platform.disk.makeDirectorySync(directory);
+    return { directory, ...access };
   } catch (error) {
     if (!isSystemError(error)) throw error;
     log.notice(
-      `Cannot cache the members' addresses in ${addressDirectory}: ${systemErrorText(error)}. Choose a writable --dir, so that the next start does not depend on DNS.`,
+      `Cannot remember the group in ${directory}: ${systemErrorText(error)}. Choose a writable --dir, so that the next start accepts no other group, and does not depend on DNS.`,
     );
     return access;
   }

@@ -137,6 +137,22 @@ export function addGroupCommands(
     },
   );
 
+  add(
+    'start-empty',
+    'let a new, empty group serve although a backup or a file shows other data',
+    async (connect) => {
+      const { startEmpty } = await import('./admin-commands.js');
+      const { access, member } = await connect();
+      await startEmpty(access, screen, member);
+    },
+  );
+
+  add('adopt-sidecars', 'let sidecars that have served another group serve this one', async (connect) => {
+    const { access, member } = await connect();
+    await access.ask(member, 'adopt-sidecars');
+    screen.line('The waiting sidecars serve this group now.');
+  });
+
   const runReshard = async (connect: () => Promise<Recipient>, flags: GroupFlags): Promise<void> => {
     const { reshard, removesMembers } = await import('../reshard/reshard.js');
     const { only, members, formerMembersFile: file } = flags;

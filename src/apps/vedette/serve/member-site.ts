@@ -4,7 +4,7 @@ import { openSite, respond, type Route } from '../../../operations/monitoring/we
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
 import type { Proxy } from '../../../proxy/proxy.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
-import { addressOf, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
 
@@ -12,7 +12,6 @@ export interface Service {
   readonly isReady: boolean;
   /** Only for a proxy that is no member. */
   readonly isListening?: boolean;
-  readonly configuredList?: MemberList;
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
   readonly observerLogin: Credentials | null;
@@ -106,9 +105,8 @@ async function watch(
   // The password of this site is the group's, which gives all data. A `--proxy-only` whose password was given up gets no reports.
   const showsKeys = (): boolean => reports().length > 0;
   const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
-  let { configuredList } = service;
   const monitor = new RequestedMonitor(platform, service, showsKeys, (chronicle) => {
-    const target = targetOfMembers(configuredList ?? access.list, credentials, reports, {
+    const target = targetOfMembers(access.list, credentials, reports, {
       program: ['vedette'],
       options,
     });
@@ -122,8 +120,6 @@ async function watch(
     );
   });
   const route: Route = async (url, method) => {
-    if (configuredList !== service.configuredList) monitor.stop();
-    configuredList = service.configuredList;
     const response = await monitor.route(url, method);
     return url.pathname === '/metrics' ? joined(response, await ownProxyMetrics(service)) : response;
   };

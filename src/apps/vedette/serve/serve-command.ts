@@ -51,6 +51,7 @@ export interface ServeFlags {
   readonly cert?: string;
   readonly certKey?: string;
   readonly cacert?: string;
+  readonly ephemeral?: true;
   readonly backup?: string;
   readonly backupEncryptTo?: string;
   readonly backupKeep?: number;
@@ -145,7 +146,7 @@ function optionGroups(): Record<string, Option[]> {
       ),
       new Option(
         '-p, --port <port>',
-        "the client port of members that are listed without a port; with --proxy-only, the proxy's own port (it looks for those members on this port and on 6379)",
+        "the client port of members that are listed without a port; with --proxy-only, also the proxy's own port",
       )
         .argParser(portNumber)
         .default(CLIENT_PORT),
@@ -181,6 +182,10 @@ function optionGroups(): Record<string, Option[]> {
         'the memory limit for all data of this member, such as 2gb, or 0 for none (default: about half of the memory)',
       ).argParser(memoryLimit),
       new Option('--config <file>', 'a file of additional directives, in redis.conf format'),
+      new Option(
+        '--ephemeral',
+        'for a cache without volumes: a new, empty group may replace the former one without asking, also at sidecars',
+      ),
       new Option('--backup <location>', 'archive every write to a shared directory or s3://bucket/prefix'),
       publicKeysOption('--backup-encrypt-to'),
       new Option('--backup-keep <duration>', 'the retention period for backups (default: 7d)').argParser(

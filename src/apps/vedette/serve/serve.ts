@@ -16,6 +16,7 @@ import { ServeError } from '../../../member/model/errors.js';
 import { shardedLayoutOf } from '../../../member/model/layout.js';
 import {
   addressOf,
+  CLIENT_PORT,
   isSharded,
   proxyPortOf,
   shardPorts,
@@ -26,11 +27,10 @@ import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { hasListener } from '../../topologies/ports/ports.js';
 import { onAskedToEnd } from '../signals.js';
-import { accessSettings, listAtDefaultPort, listOf, memberSettings } from './flag-settings.js';
-import { frontSettings, PROXY_DIRECTORY } from './front-settings.js';
+import { accessSettings, listOf, memberSettings } from './flag-settings.js';
+import { frontSettings } from './front-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
-import { MemberPortSearch } from './member-port-search.js';
 import { openMemberSite } from './member-site.js';
 import { findPlace, listeningError } from './own-place.js';
 import { DEFAULT_STOP_WAIT_MS, patientStop } from './patient-stop.js';
@@ -71,7 +71,6 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
       ? new Front(machine, await frontSettings(platform, flags, access, log), self, onEnd)
       : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
-  const portSearch = service instanceof Front ? portSearchOf(machine, flags, access, service) : null;
   const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
   const unit = UnitState.follow(platform, service, log);
   const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
@@ -82,11 +81,9 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
     askToStop();
   };
   service.start();
-  portSearch?.start();
   backup?.start();
   announce(log, access, self, flags, service instanceof Member ? lastShardOf(service.report) : undefined);
   const error = await ended;
-  portSearch?.stop();
   unit?.close();
   if (backup !== null) await new Promise<void>((resolve) => backup.stop(resolve));
   site.close();
@@ -94,19 +91,6 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   if (error !== null) throw error;
   log.notice('Stopped.');
   return 0;
-}
-
-function portSearchOf(
-  machine: LocalMachine,
-  flags: ServeFlags,
-  access: AccessSettings,
-  front: Front,
-): MemberPortSearch | null {
-  const fallback = listAtDefaultPort(machine.platform, flags, access.list);
-  const directory = join(flags.dir, PROXY_DIRECTORY);
-  return (
-    fallback && new MemberPortSearch(machine, access, fallback, directory, (list) => front.useList(list))
-  );
 }
 
 async function backupOf(
@@ -222,6 +206,11 @@ function announce(
       `${shardPorts(self, 1)[0]} to ${shardPorts(self, lastShard)[1]} for the shards and Redis Cluster clients`,
     );
   log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
+  const isPortImplied = flags.members?.split(',').some((name) => !/:\d+$/.test(name)) === true;
+  if (flags.proxyOnly === true && flags.port !== CLIENT_PORT && isPortImplied)
+    log.notice(
+      `The members are expected at ${access.list.names.join(', ')}. If their port is another than --port, write HOST:PORT in --members.`,
+    );
   if (flags.clientsWithoutPassword === true)
     log.notice(
       flags.proxyOnly === true

@@ -46,6 +46,7 @@ export const replicationDirectives = {
   'durable-peers': serverAddresses({ immutable: true, isLeftOutOfAll: true }),
   'durable-witness': masterAddress({ immutable: true, isLeftOutOfAll: true }),
   'durable-name': optionalText({ immutable: true, isLeftOutOfAll: true }),
+  'dataset-state': optionalText({ isLeftOutOfAll: true }),
   'durable-wish': optionalText({ isLeftOutOfAll: true }),
   'durable-wish-version': integer({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true }),
   'consistency-check-interval': integer({ default: 0, min: 0, max: INT_MAX, isLeftOutOfAll: true }),

@@ -19,6 +19,8 @@ export enum GateRank {
   StalledLog = 37,
   NotEnoughReplicas = 40,
   ReadOnlyReplica = 50,
+  /** A new, empty group of `vedette serve` that waits for an operator. */
+  Withheld = 52,
   Migration = 55,
   StaleReplica = 60,
   Loading = 70,

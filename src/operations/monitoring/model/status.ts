@@ -216,6 +216,7 @@ export const FINDING_CODES = [
   'certificate',
   'failed-migration',
   'old-backup',
+  'other-dataset',
   'open-slot',
   'no-persistence',
   'small-disk',

@@ -72,7 +72,7 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
       ? { ...TOO_FEW_REPLICAS, title: 'A master has too few replicas for min-replicas-to-write' }
       : TOO_FEW_REPLICAS;
   const write = answer?.write ?? null;
-  if (write !== null && write.code !== 'QUEUED' && write.code !== 'MIGRATING')
+  if (write !== null && !['QUEUED', 'MIGRATING', 'WITHHELD'].includes(write.code))
     return write.code === 'OOM'
       ? memoryOutage(master)
       : (CAUSES.get(write.code) ?? because(`it replies "${write.text}"`));

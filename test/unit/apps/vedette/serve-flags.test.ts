@@ -1,12 +1,7 @@
 /** From the command line of `vedette serve` to the settings of a member. */
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import {
-  accessSettings,
-  listAtDefaultPort,
-  listOf,
-  memberSettings,
-} from '../../../../src/apps/vedette/serve/flag-settings.js';
+import { accessSettings, listOf, memberSettings } from '../../../../src/apps/vedette/serve/flag-settings.js';
 import { addServeCommand, type ServeFlags } from '../../../../src/apps/vedette/serve/serve-command.js';
 import type { Machine, MemberSettings } from '../../../../src/member/model/settings.js';
 import { TestServer } from '../../../support/test-server.js';
@@ -45,13 +40,8 @@ test("external replicas get the login of their flags, and never the group's pass
   expect(settingsOf('--password', 'secret').externalReplicaLogin?.password).toBeUndefined();
 });
 
-test.each([
-  ['a,b:7001', 7000, ['a:6379', 'b:7001']],
-  ['a,b', 6379, undefined],
-  ['a:7000', 7000, undefined],
-  ['a,a:6379', 7000, undefined],
-])('a proxy for %s with --port %i falls back to %j', (members, port, names) => {
+test('a proxy looks for members without a port only on its own --port', () => {
   const { platform } = new TestServer().server;
-  const flags = { members, port, proxyOnly: true } as ServeFlags;
-  expect(listAtDefaultPort(platform, flags, listOf(platform, flags))?.names).toEqual(names);
+  const flags = { members: 'a,b:6379', port: 7000, proxyOnly: true } as ServeFlags;
+  expect(listOf(platform, flags).names).toEqual(['a:7000', 'b:6379']);
 });

@@ -24,9 +24,9 @@ import {
 } from '../../../../member/model/member-list.js';
 import type { Note } from '../../../../member/model/note-kinds.js';
 import { newestLayoutIn, serverIn, type Report, type ServerReport } from '../../../../member/model/report.js';
-import type { CommandStep } from '../../../../operations/monitoring/model/advice/step.js';
+import { command, type CommandStep } from '../../../../operations/monitoring/model/advice/step.js';
 import type { MemberKind } from '../../../../operations/monitoring/reading/reading.js';
-import { orderStep, type OrderWords } from '../../serve/command-words.js';
+import { orderStep, shown, type OrderWords } from '../../serve/command-words.js';
 import { isActive, usualList } from '../../serve/known-members.js';
 import { notesOf } from './released-notes.js';
 
@@ -143,6 +143,17 @@ export class ReportedGroup {
   /** @param command as a member writes it */
   step(command: string): CommandStep {
     return orderStep(command, this.words, (member) => this.nameOf(member));
+  }
+
+  /** The command that restores the latest backup of a location into the group. */
+  restoreStep(location: string, member: MemberName): CommandStep {
+    const { program, options } = this.words;
+    return command(
+      'vedette',
+      ['restore', '--from', shown(location), this.nameOf(member), ...options],
+      'repairs',
+      program,
+    );
   }
 
   private serverOf(member: MemberName, shard?: NamedShard): GroupServer {

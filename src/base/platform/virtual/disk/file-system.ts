@@ -94,6 +94,35 @@ export class FileSystem {
     }
   }
 
+  /**
+   * A snapshot of the block device: what a power failure would leave now. The returned function rolls the disk back to it, while no
+   * process runs. Files and directories keep their identities.
+   */
+  snapshot(): () => void {
+    const saved = [...this.directories].map(([path, { id, durableFiles }]) => {
+      const files = [...durableFiles].map(([name, file]) => ({
+        name,
+        file,
+        bytes: file.content.durableBytes(),
+      }));
+      return { path, id, files };
+    });
+    return () => {
+      this.noteBoot();
+      this.directories.clear();
+      for (const { path, id, files } of saved) {
+        const restored = new Map<string, VirtualFile>();
+        for (const { name, file, bytes } of files) {
+          const content = new FileContent();
+          content.writeAt(0, bytes);
+          content.sync();
+          restored.set(name, { id: file.id, content, mode: file.mode });
+        }
+        this.directories.set(path, { id, files: restored, durableFiles: new Map(restored) });
+      }
+    };
+  }
+
   /** The content of a file as a byte string, or null if it does not exist. */
   text(path: string): string | null {
     return this.find(path)?.content.bytes().latin1Slice() ?? null;

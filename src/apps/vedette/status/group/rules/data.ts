@@ -1,10 +1,20 @@
-/** Findings about the data of a group: its backup, and its consistency check. */
+/** Findings about the data of a group: other data that it may stand in for, its backup, and its consistency check. */
+import {
+  presentSigns,
+  REMOUNT,
+  sidecarNotes,
+  startEmpty,
+  WITHHELD,
+} from '../../../../../member/decisions/empty-start.js';
+import { GroupView } from '../../../../../member/decisions/group-view.js';
+import { isWithheld } from '../../../../../member/model/dataset.js';
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import { advice } from '../../../../../operations/monitoring/model/advice/step.js';
 import { backupStatus, OLD_BACKUP_MS } from '../../../../../operations/monitoring/model/backup.js';
 import { consistencyOf } from '../../../../../operations/monitoring/model/consistency.js';
 import { differenceIn } from '../../../../../operations/monitoring/model/findings/different-data.js';
 import type { BackupStatus } from '../../../../../operations/monitoring/model/status.js';
+import { shown } from '../../../serve/command-words.js';
 import type { GroupScene } from '../members.js';
 import type { GroupRule } from './rule.js';
 
@@ -14,6 +24,42 @@ export function backupOf({ group, readings }: GroupScene): BackupStatus | undefi
     readings.timeMs,
   );
 }
+
+const otherData: GroupRule = function* ({ group }) {
+  const view = GroupView.of(group.reports);
+  if (view === null) return;
+  const { name } = view.own;
+  if (!view.all.every((report) => isWithheld(view.group, report.identity))) {
+    const datasets = new Set(view.all.flatMap(({ awaitedDatasets }) => awaitedDatasets ?? []));
+    for (const { text, detail = '', command = '' } of sidecarNotes(name, [...datasets])) {
+      const title = text.replace(/\.$/, '');
+      yield {
+        code: 'other-dataset',
+        severity: 'at-risk',
+        title,
+        members: [],
+        reason: detail,
+        commands: [group.step(command)],
+      };
+    }
+    return;
+  }
+  const signs = presentSigns(view);
+  const locations = signs.flatMap(({ kind, location }) => (kind === 'backup' ? (location ?? []) : []));
+  const restores = locations.map((location) => group.restoreStep(location, name));
+  yield {
+    code: 'other-dataset',
+    severity: 'down',
+    title: WITHHELD,
+    members: [],
+    reason: [...signs.map(({ text }) => shown(text)), REMOUNT].join(' '),
+    commands: [
+      ...(restores.length > 0 ? [advice('To restore the backup:'), ...restores] : []),
+      advice('To start empty:'),
+      group.step(startEmpty(name)),
+    ],
+  };
+};
 
 const oldBackup: GroupRule = function* (scene) {
   const backup = backupOf(scene);
@@ -55,4 +101,4 @@ const differentData: GroupRule = function* ({ groups, readings, members, group }
   }
 };
 
-export const DATA_RULES: readonly GroupRule[] = [oldBackup, differentData];
+export const DATA_RULES: readonly GroupRule[] = [otherData, oldBackup, differentData];

@@ -1,0 +1,132 @@
+/**
+ * The identity of the dataset at a member's server (replication/dataset/identity.ts). The member keeps the label, and sets it by the
+ * directive `dataset-state`. The server adds its position, shows both in INFO, and passes a restore's request for a branch on.
+ */
+import * as v from 'valibot';
+import { hex, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
+import { INFO_ORDER, type InfoWriter } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { labelShape, originShape } from '../../replication/dataset/identity.js';
+import { datasetFields } from '../../replication/dataset/info-fields.js';
+import type { Replication } from '../../replication/replication.js';
+import { isOwnPart } from './guards.js';
+import { CLIENT_WAIT_MS } from './times.js';
+
+export const DATASET_DIRECTIVE = 'dataset-state';
+const WITHHELD = `WITHHELD This group is new and empty, but may stand in for one with data. \`vedette status\` shows how to restore them, or to start empty.`;
+const MAX_SHOWN_HISTORIES = 32;
+
+const stateShape = v.object({
+  label: labelShape,
+  /** The group waits for an operator, and serves no data. */
+  isWithheld: v.boolean(),
+  /** Marks the snapshots that this server saves. */
+  memberId: hex,
+});
+export type DatasetDirective = Shaped<typeof stateShape>;
+
+export const restoreRequestShape = v.object({ branch: hex, origin: v.nullable(originShape) });
+export type RestoreRequest = Shaped<typeof restoreRequestShape>;
+
+export class ServedDataset implements Gate {
+  readonly rank = GateRank.Withheld;
+  /** Null under a member of an earlier release. */
+  state: DatasetDirective | null = null;
+  /** The clients that wait for their branch. The member handles one after the other. */
+  private readonly requests = new Map<Client, RestoreRequest>();
+  private readonly admitted = new WeakSet<Client>();
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    server.config.follow([DATASET_DIRECTIVE], () => this.readDirective());
+    server.info.add(INFO_ORDER.dataset, {
+      name: 'dataset',
+      title: 'Dataset',
+      isDefault: true,
+      inAll: true,
+      isPresent: () => this.state !== null,
+      write: (info) => this.describe(info),
+    });
+    server.commands.registerUnlisted({
+      name: 'dataset',
+      summary: 'A command of `vedette restore`.',
+      since: '7.2.0',
+      group: 'server',
+      arity: -2,
+      flags: ['noscript', 'no_multi'],
+      categories: ['write', 'dangerous'],
+      handler: (client, request) =>
+        request.isWord(1, 'admit') ? this.admit(client) : this.requestBranch(client, request),
+    });
+  }
+
+  /** The JSON of the request that waits for the member; empty without one. */
+  get restoreRequest(): string {
+    for (const request of this.requests.values()) return JSON.stringify(request);
+    return '';
+  }
+
+  /** Most members have stored this branch. */
+  confirmBranch(branch: string): void {
+    for (const [client, request] of this.requests) {
+      if (request.branch !== branch) continue;
+      client.reply.ok();
+      this.server.blocking.release(client);
+    }
+  }
+
+  /** A replica from outside would replace its data by none. */
+  refusal(client: Client, command: Command): string | null {
+    if (isOwnPart(client) || this.admitted.has(client)) return null;
+    if (command.name === 'psync' || command.name === 'sync') return WITHHELD;
+    const usesData = command.hasKeys || command.isWrite || command.isReadOnly;
+    return usesData ? WITHHELD : null;
+  }
+
+  private readDirective(): void {
+    const { config, gates } = this.server;
+    this.state = parseJson(config.values[DATASET_DIRECTIVE], stateShape);
+    if (this.state?.isWithheld === true) gates.add(this);
+    else gates.remove(this);
+  }
+
+  private describe(info: InfoWriter): void {
+    const { state, replication } = this;
+    if (state === null) return;
+    const histories = replication.history.lineage.slice(0, MAX_SHOWN_HISTORIES);
+    const fields = datasetFields(state.label, {
+      histories,
+      writesEnd: replication.writesEnd(histories.length),
+    });
+    for (const [name, value] of Object.entries(fields)) info.field(name, value);
+    info.field('dataset_withheld', state.isWithheld);
+  }
+
+  /** `DATASET ADMIT`: a restore checks its target before it starts a branch. */
+  private admit(client: Client): void {
+    this.admitted.add(client);
+    client.reply.ok();
+  }
+
+  /** `DATASET RESTORE branch [origin-dataset origin-branch]` */
+  private requestBranch(client: Client, words: Request): void {
+    const [branch, dataset, originBranch] = words.texts(2);
+    const request = { branch, origin: words.count <= 3 ? null : { dataset, branch: originBranch } };
+    if (!words.isWord(1, 'restore') || words.count > 5 || !v.is(restoreRequestShape, request))
+      return client.reply.error('ERR syntax error');
+    if (this.state === null) return client.reply.error('ERR The member of this server keeps no branches');
+    this.requests.set(client, request);
+    this.server.blocking.block(
+      client,
+      CLIENT_WAIT_MS,
+      () => client.reply.error('TRYAGAIN Most members have not stored the branch'),
+      () => void this.requests.delete(client),
+    );
+  }
+}

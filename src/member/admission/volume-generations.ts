@@ -1,0 +1,144 @@
+/**
+ * Notices that this member's volume was rolled back. A snapshot of a block device keeps every file's identity, so the files alone
+ * look intact, and their server would vote as one that has all writes that it has acknowledged.
+ *
+ * So a member counts the *generations* of its volume: one more for each heartbeat in which its servers have taken writes or votes.
+ * It names a generation only when that is on disk, and its peers store the highest that they have heard. A member that hears of
+ * a higher one than its own has lost what it had written. A crash can cause no false alarm.
+ */
+import { dirname, join } from 'node:path';
+import * as v from 'valibot';
+import type { Logger } from '../../base/log/logger.js';
+import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Folder } from '../directory/folder.js';
+import { textIn } from '../directory/server-files.js';
+import type { Contacts } from '../model/contact.js';
+
+const FILE = 'generations.json';
+const PRIVATE = 0o600;
+/** Departed members are forgotten when more than so many are known. */
+const MAX_MEMBERS = 1000;
+/** A peer that is away may remember a later generation, which must not cause a second alarm. */
+const UNKNOWN_GENERATIONS = 1_000_000_000;
+
+/** By the ids of the members, this one included. */
+const fileShape = v.record(hex, count);
+
+export class VolumeGenerations {
+  /** This member's generation on disk. */
+  private saved: number;
+  private readonly known: Map<string, number>;
+  private readonly path: string;
+  private activity: string | null = null;
+  private isDirty = false;
+  private isWriting = false;
+  private hasFailed = false;
+
+  constructor(
+    private readonly disk: Disk,
+    private readonly folder: Folder,
+    private readonly log: Logger,
+  ) {
+    this.path = join(dirname(folder.statePath), FILE);
+    this.known = new Map(Object.entries(this.read() ?? {}));
+    this.saved = this.known.get(folder.state.id) ?? 0;
+  }
+
+  /** For the heartbeats; 0 before the first write. */
+  get own(): number {
+    return this.saved;
+  }
+
+  /** For the answer to that member. */
+  generationOf(memberId: string | undefined): number | undefined {
+    return memberId === undefined ? undefined : this.known.get(memberId);
+  }
+
+  /** Whether a peer has heard a later generation of this volume than it has. */
+  isRolledBack(contacts: Contacts): boolean {
+    return this.rememberedBy(contacts) > this.saved;
+  }
+
+  /** Makes the servers, which must not run, start as with copied files: they vote as recovering ones. @throws the system's error */
+  distrustFiles(contacts: Contacts): void {
+    const { folder } = this;
+    for (const files of [folder, ...(folder.state.shards ?? []).map((shard) => folder.filesOf(shard))])
+      files.markVotesAsCopied();
+    const generation = this.rememberedBy(contacts) + UNKNOWN_GENERATIONS;
+    this.known.set(folder.state.id, generation);
+    this.disk.replaceFileSync(this.path, this.content, PRIVATE);
+    this.saved = generation;
+    this.log.warning(
+      'The data directory is older than this member has been, as after a rollback of its volume. Its data are treated as incomplete until it has caught up.',
+    );
+  }
+
+  /**
+   * Called every `HEARTBEAT_MS`.
+   * @param activity changes with the writes and votes of this member's servers; null while none of them takes part in a working shard
+   */
+  heartbeat(contacts: Contacts, activity: string | null): void {
+    const { id } = this.folder.state;
+    for (const contact of contacts.values())
+      if (contact.kind === 'answered' && contact.report.id !== id)
+        this.raise(contact.report.id, contact.generation ?? 0);
+    if (activity !== null && activity !== this.activity && !this.isRolledBack(contacts)) {
+      this.activity = activity;
+      this.raise(id, (this.known.get(id) ?? 0) + 1);
+    }
+    if (this.isDirty && !this.isWriting) this.write();
+  }
+
+  /** A write in progress could replace the file after {@link distrustFiles}. */
+  get isIdle(): boolean {
+    return !this.isWriting;
+  }
+
+  private rememberedBy(contacts: Contacts): number {
+    return [...contacts.values()].reduce(
+      (highest, contact) =>
+        Math.max(highest, contact.kind === 'answered' ? (contact.rememberedGeneration ?? 0) : 0),
+      0,
+    );
+  }
+
+  private raise(memberId: string, generation: number): void {
+    const { known } = this;
+    if (generation <= (known.get(memberId) ?? 0)) return;
+    known.delete(memberId);
+    known.set(memberId, generation);
+    if (known.size > MAX_MEMBERS)
+      known.delete([...known.keys()].find((id) => id !== this.folder.state.id) ?? '');
+    this.isDirty = true;
+  }
+
+  private get content(): Buffer {
+    return Buffer.from(`${JSON.stringify(Object.fromEntries(this.known))}\n`);
+  }
+
+  private write(): void {
+    const generation = this.known.get(this.folder.state.id) ?? 0;
+    this.isDirty = false;
+    this.isWriting = true;
+    this.disk.replaceFile(this.path, this.content, PRIVATE, (error) => {
+      this.isWriting = false;
+      this.isDirty ||= error !== null;
+      if (error === null) this.saved = generation;
+      else if (!this.hasFailed) this.log.verbose(`Cannot write ${this.path}: ${systemErrorText(error)}`);
+      this.hasFailed = error !== null;
+    });
+  }
+
+  /** A damaged file counts as an old one, which is the safe side. */
+  private read(): Record<string, number> | null {
+    try {
+      return parseJson(textIn(this.disk, this.path) ?? '', fileShape);
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      this.log.warning(`Cannot read ${this.path}: ${systemErrorText(error)}`);
+      return null;
+    }
+  }
+}

@@ -1,0 +1,152 @@
+/** Keeps this member's copy of the group's identity: starts branches, takes those of the others, and hands the label to the servers. */
+import type { Logger } from '../../base/log/logger.js';
+import { parseJson } from '../../base/platform/json-shapes.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { DATASET_DIRECTIVE, restoreRequestShape } from '../../instance/administration/served-dataset.js';
+import {
+  labelAfterEmptyStart,
+  labelAfterLoss,
+  labelAfterRestore,
+  shortId,
+} from '../../replication/dataset/identity.js';
+import type { ServerProcess } from '../components/server-process.js';
+import { isCleared, presentSigns, sidecarNotes, withheldNotes } from '../decisions/empty-start.js';
+import type { GroupView } from '../decisions/group-view.js';
+import type { Folder } from '../directory/folder.js';
+import { mergedIdentity, withReplaced, type GroupIdentity } from '../model/dataset.js';
+import { majorityOf } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { hasReached, type Schedule } from '../model/schedule.js';
+import { SIDECAR_EXPIRY_MS } from '../times.js';
+
+const MAX_AWAITED = 8;
+
+interface Change {
+  readonly apply: (identity: GroupIdentity) => GroupIdentity;
+  readonly onSaved: () => void;
+}
+
+export class DatasetController {
+  private changes: Change[] = [];
+  /** The datasets that sidecars expect instead of this one, and when one has last said so. */
+  private readonly expectations = new Map<string, number>();
+
+  constructor(
+    private readonly platform: Pick<Platform, 'random'>,
+    private readonly folder: Folder,
+    private readonly log: Logger,
+    private readonly schedule: Schedule,
+  ) {}
+
+  /** The datasets of the sidecars that refuse this group. */
+  get awaitedDatasets(): string[] {
+    return [...this.expectations.keys()].sort();
+  }
+
+  /** A sidecar repeats this with each heartbeat. */
+  noteExpectation(id: string): void {
+    const { expectations, schedule } = this;
+    const isNew = !expectations.has(id);
+    if (isNew && (expectations.size >= MAX_AWAITED || this.standsFor(id))) return;
+    expectations.set(id, schedule.monotonicMs());
+    if (isNew) schedule.onEvent();
+  }
+
+  /** An operator has given up data. */
+  noteLoss(onSaved: () => void): void {
+    const id = this.newId();
+    this.change((identity) => ({ ...identity, label: labelAfterLoss(identity.label, id) }), onSaved);
+  }
+
+  /** `vedette group start-empty`, for a withheld group. The sidecars of the data that it gives up may follow. */
+  startEmpty(groupView: GroupView, onSaved: () => void): void {
+    const origins = presentSigns(groupView).flatMap(({ origin }) => origin ?? []);
+    const id = this.newId();
+    const replaced = [...origins.map(({ dataset }) => dataset), ...awaitedIn(groupView)];
+    this.change((identity) => {
+      const label = labelAfterEmptyStart(identity.label, id, origins.at(0) ?? null);
+      return withReplaced({ ...identity, label }, replaced);
+    }, onSaved);
+  }
+
+  /** `vedette group adopt-sidecars`. Returns false if none waits. */
+  adoptSidecars(groupView: GroupView, onSaved: () => void): boolean {
+    const ids = awaitedIn(groupView);
+    if (ids.length > 0) this.change((identity) => withReplaced(identity, ids), onSaved);
+    return ids.length > 0;
+  }
+
+  reconcile(groupView: GroupView, servers: readonly ServerProcess[]): Note[] {
+    const { folder, expectations, schedule } = this;
+    for (const [id, atMs] of expectations)
+      if (this.standsFor(id) || hasReached(schedule, atMs + SIDECAR_EXPIRY_MS)) expectations.delete(id);
+    if (folder.pending === null) this.update(groupView, servers);
+    for (const server of servers)
+      if (server.ensure('dataset', ['CONFIG', 'SET', DATASET_DIRECTIVE, folder.datasetDirective]))
+        this.confirmRestore(groupView, server);
+    return folder.isWithheld
+      ? withheldNotes(groupView)
+      : sidecarNotes(groupView.own.name, this.awaitedDatasets);
+  }
+
+  private update(groupView: GroupView, servers: readonly ServerProcess[]): void {
+    const { folder, changes } = this;
+    const former = folder.identity;
+    const merged = groupView.others.reduce((own, { identity }) => mergedIdentity(own, identity), former);
+    let next = changes.reduce((identity, { apply }) => apply(identity), merged);
+    for (const { branch, origin } of servers.flatMap((server) => restoreRequestOf(server) ?? [])) {
+      if (next.label.branch.base === branch) continue;
+      const label = labelAfterRestore(next.label, branch, origin);
+      next = withReplaced(
+        { ...next, label },
+        origin === null || origin.dataset === label.id ? [] : [origin.dataset],
+      );
+    }
+    if (next === former && folder.isWithheld) {
+      if (isCleared(groupView))
+        next = { ...next, label: labelAfterEmptyStart(next.label, this.newId(), null) };
+      else if (groupView.all.some(({ isEphemeral }) => isEphemeral === true))
+        return this.startEmpty(groupView, () => undefined);
+    }
+    if (next === former && changes.length === 0) return;
+    this.changes = [];
+    folder.save({ identity: next }, () => {
+      const { id, branch } = next.label;
+      if (branch.id !== former.label.branch.id)
+        this.log.notice(`Dataset ${shortId(id)} is on branch ${shortId(branch.id)}, after ${branch.cause}.`);
+      for (const { onSaved } of changes) onSaved();
+    });
+  }
+
+  /** A member of 0.6.0 keeps no branches, and is not waited for. */
+  private confirmRestore({ all, list }: GroupView, server: ServerProcess): void {
+    const branch = restoreRequestOf(server)?.branch;
+    if (branch === undefined || this.folder.identity.label.branch.base !== branch) return;
+    const stored = all.filter(({ identity }) => (identity?.label.branch.base ?? branch) === branch);
+    if (stored.length >= majorityOf(list.names.length)) server.order([MEMBER_COMMAND, 'BRANCHED', branch]);
+  }
+
+  private change(apply: Change['apply'], onSaved: () => void): void {
+    this.changes.push({ apply, onSaved });
+    this.schedule.onEvent();
+  }
+
+  private standsFor(id: string): boolean {
+    const { label, replaces } = this.folder.identity;
+    return id === label.id || replaces.includes(id);
+  }
+
+  private newId(): string {
+    return this.platform.random.hex(40);
+  }
+}
+
+function awaitedIn({ all }: GroupView): string[] {
+  return all.flatMap(({ awaitedDatasets }) => awaitedDatasets ?? []);
+}
+
+function restoreRequestOf({ view }: ServerProcess) {
+  const json = view?.info.get('restore_request');
+  return json === undefined ? null : parseJson(json, restoreRequestShape);
+}

@@ -1,0 +1,108 @@
+/**
+ * Keeps an empty group from replacing one with data, as when members start without their volumes. Pure.
+ *
+ * A data file that no server would load prevents the founding, so the operator can still put it in its place. A backup needs
+ * running servers to be restored into, so with one the group forms, and is *withheld* from clients.
+ */
+import { shortId } from '../../replication/dataset/identity.js';
+import type { Sign } from '../model/dataset.js';
+import type { MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import { hasData, type Report } from '../model/report.js';
+import type { GroupView } from './group-view.js';
+
+export const WITHHELD = 'The group is new and empty, and serves no data';
+export const REMOUNT = 'If the members have started without their volumes, restart them with those.';
+
+/** Why these members found no group yet; empty if they may. */
+export function foundingObstacles(reports: readonly Report[]): Note[] {
+  const signs = signsIn(reports);
+  const files = signs.filter(({ kind }) => kind === 'file');
+  const detail =
+    'No group forms until such files are moved away. To load them, use the names of --config: dump.rdb, or appendonlydir/. To start without them:';
+  if (files.length > 0)
+    return files.map(({ text }) => ({ kind: 'problem', text, detail, command: startEmpty(reports[0].name) }));
+  return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
+}
+
+/** The signs for which a new group is withheld; undefined without any. */
+export function signsAtFounding(reports: readonly Report[]): Sign[] | undefined {
+  const signs = signsIn(reports);
+  return signs.length === 0 ? undefined : signs;
+}
+
+/** The signs of a withheld group. A backup that was seen once still counts, because its location may be unmounted too. */
+export function presentSigns({ group, all }: GroupView): Sign[] {
+  const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
+  const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
+  const found = signs.filter(({ kind }) => kind === 'backup');
+  return distinct(found.length > 0 ? found : signs);
+}
+
+/** Whether every member has read its backup location by now, and none has found data. */
+export function isCleared(groupView: GroupView): boolean {
+  return groupView.agreementOn(groupView.list) !== null && presentSigns(groupView).length === 0;
+}
+
+export function withheldNotes(groupView: GroupView): Note[] {
+  const { name } = groupView.own;
+  const signs = presentSigns(groupView);
+  const location = signs.find(({ kind }) => kind === 'backup')?.location;
+  const choice =
+    location === undefined
+      ? 'It starts when all members have found their backup location empty.'
+      : `${REMOUNT} Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
+  const text = [`${WITHHELD}.`, ...signs.map((sign) => sign.text)].join(' ');
+  return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmpty(name) }];
+}
+
+/** @param datasets those that the waiting sidecars have served */
+export function sidecarNotes(name: MemberName, datasets: readonly string[]): Note[] {
+  if (datasets.length === 0) return [];
+  return [
+    {
+      kind: 'dataset',
+      text: `Sidecars refuse this group, because they have served dataset ${datasets.map(shortId).join(' and ')}.`,
+      detail: `${REMOUNT} To let the sidecars serve this group:`,
+      command: `vedette group adopt-sidecars ${name}`,
+    },
+  ];
+}
+
+/** Whether a sidecar may serve the dataset of this member. @param served the one that it has served; null if there is none */
+export function mayServe(served: string | null, offered: string, { identity, isEphemeral }: Report): boolean {
+  return (
+    served === null ||
+    served === offered ||
+    isEphemeral === true ||
+    identity?.replaces.includes(served) === true
+  );
+}
+
+/** For a sidecar's log, and its errors. */
+export function otherDatasetNote(name: MemberName, offered: string, served: string): Note {
+  return {
+    kind: 'problem',
+    text: `This proxy has served dataset ${shortId(served)}, but ${name} has dataset ${shortId(offered)}.`,
+    detail: 'The members may have started without their volumes. For the next step, run:',
+    command: `vedette status ${name}`,
+  };
+}
+
+export function startEmpty(name: MemberName): string {
+  return `vedette group start-empty ${name}`;
+}
+
+/** The backups of other data say nothing against a group that is founded with data. */
+function signsIn(reports: readonly Report[]): Sign[] {
+  if (reports.some(({ isEphemeral }) => isEphemeral === true)) return [];
+  const ignoresFiles = reports.some((report) => report.ignoresFiles === true);
+  const isEmpty = !reports.some(hasData);
+  const signs = distinct(reports.flatMap((report) => report.signs ?? []));
+  return signs.filter(({ kind }) => (kind === 'file' ? !ignoresFiles : isEmpty));
+}
+
+function distinct(signs: readonly Sign[]): Sign[] {
+  const keyOf = ({ kind, location, text }: Sign): string => `${kind} ${location ?? text}`;
+  return signs.filter((sign, index) => signs.findIndex((each) => keyOf(each) === keyOf(sign)) === index);
+}

@@ -1,0 +1,85 @@
+/**
+ * Finds a data file that somebody has put beside a server's AOF, as in an attempt to restore it. The server would load the AOF
+ * and ignore that file, so it does not start.
+ *
+ * A snapshot that the server has saved names its member. Any other file is known by its fingerprint in `member/known-files.txt`,
+ * if a start has loaded it, or if it was there before that list.
+ */
+import { dirname, join } from 'node:path';
+import type { Platform } from '../../base/platform/platform.js';
+import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import { textIn, type ServerFiles } from '../directory/server-files.js';
+import type { MemberSettings } from '../model/settings.js';
+
+const KNOWN_FILE = 'known-files.txt';
+const PRIVATE = 0o600;
+/** A snapshot begins with the time of its creation, and its other fields. */
+const HEAD_BYTES = 4096;
+
+interface Head {
+  readonly version: string | null;
+  /** Undefined while it is being read, and empty if that has failed. */
+  text?: string;
+}
+
+export class ForeignFiles {
+  /** The path of such a file. */
+  found: string | null = null;
+  private readonly heads = new Map<string, Head>();
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly settings: MemberSettings,
+    private readonly files: ServerFiles,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** False also while a file is being read. @throws the system's error */
+  allowsStart(memberId: string): boolean {
+    const { disk, hash } = this.platform;
+    const { directory, config } = this.settings;
+    const present = [config.snapshotFile, config.oldLogFile].flatMap((name) => {
+      const path = join(directory, name);
+      const status = disk.statusSync(path);
+      return status?.isFile === true ? { path, sizeBytes: status.sizeBytes, head: this.headOf(path) } : [];
+    });
+    if (present.some(({ head }) => head === undefined)) return false;
+    const others = present
+      .filter(({ head = '' }) => !(head.includes(BY_MEMBER_FIELD) && head.includes(memberId)))
+      .map(({ path, sizeBytes, head }) => ({ path, fingerprint: hash.sha256Hex(`${sizeBytes} ${head}`) }));
+    const listPath = join(dirname(this.files.configPath('server')), KNOWN_FILE);
+    const list = textIn(disk, listPath);
+    const unknown = others.find(({ fingerprint }) => list?.includes(fingerprint) !== true);
+    const isIgnored = list !== null && disk.statusSync(join(directory, config.manifestFile)) !== null;
+    this.found = isIgnored ? (unknown?.path ?? null) : null;
+    if (this.found !== null) return false;
+    if (list === null || unknown !== undefined)
+      disk.replaceFileSync(
+        listPath,
+        Buffer.from(others.map(({ fingerprint }) => `${fingerprint}\n`).join('')),
+        PRIVATE,
+      );
+    return true;
+  }
+
+  private headOf(path: string): string | undefined {
+    const { disk } = this.platform;
+    const version = disk.versionSync(path);
+    const known = this.heads.get(path);
+    if (known?.version === version) return known.text;
+    const head: Head = { version };
+    const finish = (text: string): void => {
+      head.text = text;
+      this.onChange();
+    };
+    this.heads.set(path, head);
+    disk.open(path, 'read', (_error, file) => {
+      if (file === null) return finish('');
+      file.read(HEAD_BYTES, (error, bytes) => {
+        const text = error === null ? bytes.latin1Slice() : '';
+        file.close(() => finish(text));
+      });
+    });
+    return undefined;
+  }
+}
