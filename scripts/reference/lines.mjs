@@ -99,7 +99,8 @@ export const LINES = {
       'no',
       'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
     ],
-    CONFLICT: ['no', 'to `vedette migrate`: another step has changed the state of the migration'],
+    RESTORING: ['no', 'the command needs keys of an [incomplete restore](backups.md#incomplete-restores)'],
+    CONFLICT: ['no', 'to `vedette migrate` or `vedette restore`: another client has changed the state of the target'],
     UNAPPLIED: ['in part', 'to `vedette migrate`: a write of the batch has failed'],
     NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
     MASTERDOWN: [
@@ -157,6 +158,8 @@ export const LINES = {
     tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
     'migration_*':
       'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
+    'restore_*':
+      'during an [incomplete restore](backups.md#incomplete-restores): their number (`incomplete`), and whether one is `running`, with its `source` and `scope`',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',

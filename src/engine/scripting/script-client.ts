@@ -212,6 +212,8 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
       return 'ignore';
     case GateRank.OutOfMemory:
       return !isOutOfMemory || run.hasWritten || flags.allowsOutOfMemory ? 'ignore' : null;
+    case GateRank.Restore:
+      return null;
     case GateRank.StaleReplica:
       return STALE;
     case GateRank.Withheld:

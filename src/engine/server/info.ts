@@ -47,6 +47,7 @@ export const INFO_ORDER = {
   consistency: 62,
   sessions: 65,
   migration: 67,
+  restore: 68,
   cpu: 70,
   modules: 80,
   commandstats: 90,

@@ -16,19 +16,20 @@ import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/stream
 import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';
-import { MIGRATION_COMMAND, parseRecord, refusesClients, type MigrationRecord } from './record.js';
+import { MIGRATION_COMMAND, parseRecord, refusesClients, SLOT_MOVES, type MigrationRecord } from './record.js';
+import { RestoreGate } from './restore-gate.js';
 import { Sweep, SWEEP_ACTIONS } from './retained-keys.js';
 
 const IMPORTING = 'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
 const ROLLED_BACK = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
 const TOO_LARGE = 'ERR the batch is larger than 2 GB';
-const SLOT_MOVES: ReadonlySet<string> = new Set(['cluster|migrateslots', 'cluster|importslots']);
 const BATCH_INDEX = 4;
 const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
 export class MigrationTarget implements Gate {
   readonly rank = GateRank.Migration;
   record: MigrationRecord = {};
+  private readonly restores: RestoreGate;
   private applier: Client | null = null;
   /** The running sweep, with the arguments of its command. Any other change of the record or the data ends it. */
   private sweeping: { readonly words: string; readonly sweep: Sweep } | null = null;
@@ -40,6 +41,7 @@ export class MigrationTarget implements Gate {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
+    this.restores = new RestoreGate(server, (client, restores) => this.apply(client, Buffer.alloc(0), { restores }));
     server.commands.registerUnlisted(this.commandSpec());
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
@@ -101,6 +103,7 @@ export class MigrationTarget implements Gate {
       arity: -2,
       flags: [],
       subcommands: [
+        this.restores.commandSpec(),
         {
           name: 'state',
           summary: 'Returns the record of the migration.',
@@ -222,6 +225,7 @@ export class MigrationTarget implements Gate {
   private install(record: MigrationRecord): void {
     const { server } = this;
     this.record = record;
+    this.restores.install(record.restores ?? '');
     this.sweeping = null;
     if (server.isMigrating === refusesClients(record)) return;
     server.isMigrating = refusesClients(record);

@@ -4,6 +4,7 @@ import { parseJson } from '../../base/platform/json-shapes.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 
 export const MIGRATION_COMMAND = 'migration';
+export const SLOT_MOVES: ReadonlySet<string> = new Set(['cluster|migrateslots', 'cluster|importslots']);
 /** Of the random ids in a record. */
 export const ID_LENGTH = 16;
 
@@ -68,6 +69,8 @@ export interface MigrationRecord {
   /** As JSON: the source's settings before the fence, and the users and settings that were copied. */
   readonly former?: string;
   readonly subjects?: string;
+  /** No part of a migration: the marks of incomplete restores (restore-marks.ts). */
+  readonly restores?: string;
   /** The position of the last applied write in the stream of a source shard. */
   readonly [stream: `position:${number}`]: string | undefined;
 }
@@ -93,6 +96,6 @@ export function updateCommand(expected: MigrationRecord, changes: MigrationRecor
 /** The changes that remove fields of a record. By default only `subjects` stays, so that a later migration updates the copied users. */
 export function cleared(record: MigrationRecord, names = /^(?!subjects$)/): MigrationRecord {
   return Object.fromEntries(
-    Object.keys(record).flatMap((name) => (name !== 'keys' && names.test(name) ? [[name, '']] : [])),
+    Object.keys(record).flatMap((name) => (name !== 'keys' && name !== 'restores' && names.test(name) ? [[name, '']] : [])),
   );
 }

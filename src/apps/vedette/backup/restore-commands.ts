@@ -16,7 +16,9 @@ export interface ListingFlags {
 }
 
 export interface RestoreFlags extends ServerFlags {
-  readonly from: readonly string[];
+  readonly from?: readonly string[];
+  readonly discard?: true;
+  readonly serveIncomplete?: true;
   readonly identity?: readonly string[];
   readonly until?: number;
   readonly toFile?: string;
@@ -29,6 +31,8 @@ export interface RestoreFlags extends ServerFlags {
   readonly allowIncomplete?: true;
   readonly json?: true;
 }
+
+const NEEDS_BACKUP = ['from', 'toFile', 'dryRun', 'match'];
 
 /** @param onStatus gets the exit status */
 export function addRestoreCommands(
@@ -53,7 +57,7 @@ export function addRestoreCommands(
   const restoreCommand = program
     .command('restore')
     .description('restore a backup into running servers, or into a file')
-    .requiredOption(
+    .option(
       '--from <location>',
       'a directory, s3://bucket/prefix, an RDB file, or - for standard input; may be repeated with files',
       (text, earlier: readonly string[] = []) => [...earlier, text],
@@ -79,6 +83,18 @@ export function addRestoreCommands(
     )
     .option('--data-only', 'do not restore users and settings')
     .option('--allow-incomplete', 'accept a backup that was taken during an incomplete restore')
+    .addOption(
+      new Option('--discard', 'in place of --from: give up an interrupted restore, and delete its keys').conflicts([
+        ...NEEDS_BACKUP,
+        'serveIncomplete',
+      ]),
+    )
+    .addOption(
+      new Option(
+        '--serve-incomplete',
+        'in place of --from: give up an interrupted restore, and serve its keys as they are',
+      ).conflicts(NEEDS_BACKUP),
+    )
     .option('--dry-run', 'check everything and change nothing')
     .option('--json', 'print one JSON object')
     .addOption(

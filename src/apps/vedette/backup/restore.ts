@@ -6,6 +6,7 @@ import { MARKER_KEY } from '../../../operations/backup/format/restore-marker.js'
 import { withPrivateKeys } from '../../../operations/backup/keys.js';
 import { formatMoment } from '../../../operations/backup/listing/overview.js';
 import { openPlace } from '../../../operations/backup/place.js';
+import { abandonRestore } from '../../../operations/backup/restoring/abandoned-restore.js';
 import { archiveSource } from '../../../operations/backup/restoring/archive-source.js';
 import type { Contents, Source } from '../../../operations/backup/restoring/dataset.js';
 import { RestoreError } from '../../../operations/backup/restoring/errors.js';
@@ -42,13 +43,17 @@ export async function restore(
     command.error('error: one of a member, --server, --sentinel, --cluster or --to-file must be given');
   if (flags.toFile === '-')
     command.error('error: --to-file needs a file, and cannot write to standard output');
+  const { from } = flags;
+  if (from === undefined && flags.discard === undefined && flags.serveIncomplete === undefined)
+    command.error("error: required option '--from <location>' not specified");
   const startMs = platform.clock.monotonicMs();
   const observer = observerFor(platform, screen);
   let intoServers: ServerRestore | SlotRestore | null = null;
   let source: Source | null = null;
   try {
+    if (from === undefined) return await abandon(platform, screen, flags, command);
     const pattern = flags.match === undefined ? null : bytesFromText(flags.match);
-    source = await sourceAt(platform, flags, pattern, observer);
+    source = await sourceAt(platform, from, flags, pattern, observer);
     const request: RestoreRequest = {
       source,
       untilMs: flags.until ?? null,
@@ -80,25 +85,37 @@ export async function restore(
   } catch (error) {
     screen.footer('');
     if (!(error instanceof RestoreError || error instanceof BackupError)) throw error;
-    const isChanged = intoServers?.hasWritten ?? false;
+    const isGuarded = intoServers?.guard?.isActive === true;
+    const isChanged = isGuarded || intoServers?.hasWritten === true;
     if (screen.isJson)
       screen.json({ ok: false, error: error.message, code: error.code, targetChanged: isChanged });
     screen.error(`vedette: ${error.message}`);
     const mark = intoServers?.isMarked === true ? `, and the key ${MARKER_KEY} marks it` : '';
-    screen.error(
-      isChanged
-        ? `The restore is incomplete${mark}. Run the same command again.`
-        : 'The target is unchanged.',
-    );
+    if (isGuarded)
+      screen.error(
+        'The restore is incomplete, so clients get errors for its keys. Run the same command again, or give up with --discard or --serve-incomplete in place of --from.',
+      );
+    else if (isChanged) screen.error(`The restore is incomplete${mark}. Run the same command again.`);
+    else if (from !== undefined) screen.error('The target is unchanged.');
     return 1;
   } finally {
     await source?.close?.();
   }
 }
 
+async function abandon(platform: Platform, screen: Screen, flags: RestoreFlags, command: Command): Promise<number> {
+  const { machine, servers } = await serversFrom(platform, flags, command);
+  const outcome = flags.discard ? 'discard' : 'serve';
+  const { targets, deletedKeys } = await abandonRestore(machine, { ...servers, slots: flags.slots }, outcome);
+  if (screen.isJson) screen.json({ ok: true, targets, deletedKeys });
+  else screen.line(`Gave up the restore into ${listed(targets, 6)}, and deleted ${counted(deletedKeys, 'key')}. Clients are served.`);
+  return 0;
+}
+
 async function sourceAt(
   platform: Platform,
-  { from, dryRun, identity }: RestoreFlags,
+  from: readonly string[],
+  { dryRun, identity }: RestoreFlags,
   pattern: string | null,
   observer: RestoreObserver,
 ): Promise<Source> {

@@ -22,6 +22,7 @@ export enum GateRank {
   /** A new, empty group of `vedette serve` that waits for an operator. */
   Withheld = 52,
   Migration = 55,
+  Restore = 57,
   StaleReplica = 60,
   Loading = 70,
   Busy = 80,

@@ -4,7 +4,6 @@ import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
 import { lostShardsOf, type LostShard } from '../format/lost-shards.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
 import {
   isMidRestore,
   readSnapshot,
@@ -24,7 +23,7 @@ const MOST_COUNTED_BYTES = 64 * 1024;
 
 export const MID_RESTORE_TEXT =
   'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
-  `Finish that restore, or delete the key ${MARKER_KEY} if the data are right`;
+  'Finish that restore, or end it with `vedette restore --serve-incomplete` if the data are right';
 
 /** With the last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
 type Placed<Event> = Event & { readonly beforeMs: number | null };

@@ -4,12 +4,13 @@ import type { InfoFields } from '../../../client/info.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { parseMarks, RESTORE_COMMAND, type TargetMark } from '../../../instance/migration/restore-marks.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { NO_OWNER, ownersOf, type SlotMask } from '../../../client/slot-owners.js';
 import { RestoreError } from './errors.js';
-import { TargetLink } from './target-link.js';
+import { TargetLink, textOf } from './target-link.js';
 
 export type { MasterFinder, RestoreTarget };
 
@@ -23,6 +24,8 @@ export interface Master {
   readonly slot: number;
   /** INFO at the time of the connection. */
   readonly info: InfoFields;
+  /** Its incomplete restores. The link may use their keys. */
+  marks: readonly TargetMark[];
 }
 
 export class Masters {
@@ -49,8 +52,11 @@ export class Masters {
       for (const [index, { address }] of states.entries()) {
         const link = await TargetLink.open(finder.servers, address).catch(unavailable);
         const info = new Map<string, string>();
-        masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
+        const master: Master = { address, link, slot: masters.indexBySlot.indexOf(index), info, marks: [] };
+        masters.all.push(master);
         for (const [name, value] of await link.info()) info.set(name, value);
+        if (info.has('restore_incomplete'))
+          master.marks = parseMarks(textOf(await link.call(...RESTORE_COMMAND))) ?? [];
       }
       return masters;
     } catch (error) {

@@ -15,7 +15,7 @@ const COPY_PATIENCE_MS = 10 * 60_000;
 /** As many replicas must confirm as the master had before the restore. @throws RestoreError */
 export async function waitForReplicas(
   { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
-  { link, info }: Master,
+  { link, info }: Pick<Master, 'link' | 'info'>,
 ): Promise<void> {
   const wanted = listedReplicas(info);
   let goal: number | null = null;

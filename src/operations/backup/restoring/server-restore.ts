@@ -3,9 +3,9 @@
  * other write.
  *
  * The dataset is read twice: once to check it, and once to send it. A marker key in the target names the restore until it is
- * complete. The same restore may therefore run again on its own remains.
+ * complete. The same restore may therefore run again on its own remains, and backups that are taken meanwhile show as incomplete.
  */
-import { keyCountIn } from '../../../client/info.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
 import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
@@ -29,6 +29,7 @@ import {
   checkMaster,
   checkMemory,
   checkWritable,
+  countKeys,
   countLibraries,
   infoNumber,
   isFull,
@@ -38,6 +39,7 @@ import {
   scanKeys,
   Needs,
 } from './target-checks.js';
+import { marksOf, TargetGuard } from './target-guard.js';
 import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
 
 const MARKER_WAIT_MS = 1000;
@@ -58,6 +60,7 @@ export class ServerRestore {
   hasWritten = false;
   /** Whether the target is known to have the marker after a failure. */
   isMarked = false;
+  guard: TargetGuard | null = null;
   private readonly selection: Selection;
   private access: AccessRestore | null = null;
 
@@ -83,7 +86,8 @@ export class ServerRestore {
       await Masters.open(finder, this.target),
       async (masters) =>
         [
-          await readMarker(masters),
+          (await readMarker(masters)) ||
+            (marksOf(masters).find(({ pattern, slots }) => pattern === request.pattern && slots === null)?.content ?? ''),
           await acceptedVersions(masters),
           await maxPayloadBytesOf(masters),
           await this.presentData(masters),
@@ -115,17 +119,35 @@ export class ServerRestore {
       if (needsEmptyTarget) refuseData(present, request.pattern);
       await this.access?.check(masters.all[0]);
       const text = stays ? marker : ownText;
+      const guard = (this.guard = new TargetGuard(this.platform, {
+        id: this.platform.random.hex(16),
+        source: bytesFromText(request.source.name),
+        content: ownText,
+        pattern: request.pattern,
+        slots: null,
+        keepsKeys: false,
+        isComplete: false,
+      }));
+      await guard.check(masters);
       if (!request.isDryRun)
         await attempts.run(
           masters,
-          (opened) => this.write(opened, dataset, checked, { text, stays }),
+          async (opened) => {
+            if (!guard.isComplete) {
+              await this.begin(opened, guard, text, checked.contents);
+              await this.write(opened, dataset, checked, { text, stays });
+            }
+            await guard.end(opened);
+            await opened.expectNoFailover();
+            if (!stays) await this.access?.writeOwnLogin(opened.all[0]);
+          },
           async (error) => {
-            if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, text);
+            if (this.hasWritten && !guard.isComplete && isFault(error)) this.isMarked = await this.markAgain(finder, text);
           },
         );
       if (stays)
         observer.onWarning(
-          `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or delete the key if the data are right.`,
+          `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or end it with \`vedette restore --serve-incomplete\`.`,
         );
       return {
         timeMs: dataset.timeMs,
@@ -196,6 +218,17 @@ export class ServerRestore {
     return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
   }
 
+  /** The keys of a master that has served clients may be theirs, even if an interrupted restore has left its marker. */
+  private async expectEmpty(served: readonly Master[]): Promise<void> {
+    const { pattern } = this.request;
+    let keys = 0;
+    for (const { link } of served) {
+      if (pattern !== null) await scanKeys(link, pattern, ({ length }) => (keys += length));
+      else keys += await countKeys(link);
+    }
+    refuseData({ keys, libraries: 0 }, pattern);
+  }
+
   /** An eviction or a flush may have taken the marker too. Resolves to whether the target has one. */
   private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
     try {
@@ -210,6 +243,19 @@ export class ServerRestore {
     }
   }
 
+  /** A restore that is refused before its first write leaves the target serving. */
+  private async begin(masters: Masters, guard: TargetGuard, marker: string, contents: Contents): Promise<void> {
+    const { replaces } = this.request;
+    await masters.each(checkWritable);
+    try {
+      await guard.begin(masters, replaces ? null : (served) => this.expectEmpty(served));
+      await this.prepare(masters, marker, contents);
+    } catch (error) {
+      if (!this.hasWritten && error instanceof RestoreError && error.code !== 'UNAVAILABLE') await guard.undo();
+      throw error;
+    }
+  }
+
   private async write(
     masters: Masters,
     dataset: Dataset,
@@ -217,7 +263,6 @@ export class ServerRestore {
     { text: marker, stays }: Marker,
   ): Promise<void> {
     const markerLink = masters.linkOf(MARKER_KEY);
-    await this.prepare(masters, marker, contents);
     const sent = new Contents();
     const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
     await walk(asChecked(dataset), this.selection, sender, sent);
@@ -241,7 +286,6 @@ export class ServerRestore {
     ).size;
     if (replicas > 0) await markerLink.ask(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
     await masters.expectNoFailover();
-    await this.access?.writeOwnLogin(masters.all[0]);
   }
 
   /** Sets the marker and the functions, and deletes the keys that are replaced. */
@@ -258,7 +302,6 @@ export class ServerRestore {
       this.hasWritten = true;
       return await setFunctions();
     }
-    await masters.each(checkWritable);
     // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
     const isPutOff = await setFunctions().then(
       () => false,
@@ -300,10 +343,6 @@ function isFault(error: unknown): error is RestoreError | BackupError {
 /** Empty without a marker. */
 async function readMarker(masters: Masters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
-}
-
-async function countKeys(link: TargetLink): Promise<number> {
-  return keyCountIn(await link.info('keyspace'));
 }
 
 function refuseData({ keys, libraries }: PresentData, pattern: string | null): void {

@@ -1,11 +1,12 @@
 /**
  * Restores the keys of some slots into a cluster that keeps serving. Only the masters of these slots get commands.
  *
- * It overwrites no key, so it needs no marker: a repetition adds what is still missing.
+ * It overwrites no key, so it needs no marker key: a repetition adds what is still missing.
  */
 import type { Platform } from '../../../base/platform/platform.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
-import type { SlotMask } from '../../../client/slot-owners.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import { counted } from '../../monitoring/format.js';
 import { formatMoment } from '../listing/overview.js';
@@ -32,6 +33,7 @@ import {
   scanKeys,
   warnOfLostShards,
 } from './target-checks.js';
+import { TargetGuard } from './target-guard.js';
 import { textOf, type TargetLink } from './target-link.js';
 import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
 
@@ -50,6 +52,7 @@ export class SlotRestore {
   /** Whether the target may have been changed. */
   hasWritten = false;
   readonly isMarked = false;
+  guard: TargetGuard | null = null;
   private readonly target: RestoreTarget;
   private readonly selection: Selection;
 
@@ -92,9 +95,27 @@ export class SlotRestore {
       await masters.each(({ link }) => this.scan(link, ({ length }) => (presentKeys += length)));
       const overlap = await this.findOverlap(masters, request.replaces || presentKeys === 0 ? null : dataset);
       await masters.each((master) => this.checkMemory(masters, master, needs, overlap));
-      const keptKeys = request.isDryRun
-        ? overlap.keys
-        : await attempts.run(masters, (opened) => this.write(opened, dataset, needs, overlap));
+      const guard = (this.guard = new TargetGuard(this.platform, {
+        id: this.platform.random.hex(16),
+        source: bytesFromText(request.source.name),
+        content: `${dataset.timeMs ?? '-'} ${dataset.identity}`,
+        pattern: request.pattern,
+        slots: rangesIn((slot) => this.slots[slot] === 1),
+        keepsKeys: !request.replaces,
+        isComplete: false,
+      }));
+      await guard.check(masters);
+      let keptKeys = overlap.keys;
+      if (!request.isDryRun)
+        await attempts.run(masters, async (opened) => {
+          if (!guard.isComplete) {
+            await opened.each(checkWritable);
+            await guard.begin(opened, null);
+            keptKeys = await this.write(opened, dataset, needs, overlap);
+          }
+          await guard.end(opened);
+          await opened.expectNoFailover();
+        });
       return {
         timeMs: dataset.timeMs,
         contents,
@@ -198,7 +219,6 @@ export class SlotRestore {
   /** Resolves to the number of keys that the masters had already. */
   private async write(masters: Masters, dataset: Dataset, needs: Needs, overlap: Overlap): Promise<number> {
     const { contents, conversion } = needs;
-    await masters.each(checkWritable);
     this.hasWritten = true;
     await masters.each((master) => this.prepare(master, contents));
     const sent = new Contents();

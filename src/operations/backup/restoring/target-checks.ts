@@ -1,5 +1,5 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
-import { keyCountsIn, type InfoFields } from '../../../client/info.js';
+import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import type { SlotMask } from '../../../client/slot-owners.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { counted, formatBytes } from '../../monitoring/format.js';
@@ -403,6 +403,10 @@ export async function refuseEvictions({ link, info }: Master): Promise<void> {
   const evicted = (await infoNumber(link, 'stats', 'evicted_keys')) - Number(info.get('evicted_keys'));
   if (evicted > 0)
     unfit(`${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`);
+}
+
+export async function countKeys(link: TargetLink): Promise<number> {
+  return keyCountIn(await link.info('keyspace'));
 }
 
 export function countLibraries(link: TargetLink): Promise<number> {

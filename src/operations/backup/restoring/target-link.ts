@@ -11,7 +11,7 @@ import { RestoreError } from './errors.js';
 
 /** These errors end when a failover, a start or the move of a slot is over. */
 const PASSING_ERROR =
-  /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED)\b/;
+  /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED|RESTORING)\b/;
 
 /** The shortest `timeout` of a server is one second. */
 export const HEARTBEAT_MS = 400;

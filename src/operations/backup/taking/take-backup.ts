@@ -1,6 +1,8 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
 import { delay } from '../../../base/platform/delay.js';
 import { keySlot, SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
+import { ReplyError } from '../../../client/reply.js';
+import { RESTORING } from '../../../instance/migration/restore-marks.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { hasCode, PlaceFull } from '../errors.js';
 import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
@@ -192,7 +194,7 @@ class Attempt {
       this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
     ]);
     const expiry = replies.at(0)?.[0];
-    return typeof expiry === 'number' && expiry !== -2;
+    return expiry instanceof ReplyError ? expiry.code === RESTORING : typeof expiry === 'number' && expiry !== -2;
   }
 
   private async copyServer(master: ServerState): Promise<void> {

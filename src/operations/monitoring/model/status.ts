@@ -184,6 +184,7 @@ export interface Verdict {
 export const FINDING_CODES = [
   'member-trouble',
   'no-answer',
+  'incomplete-restore',
   'master-down',
   'uncovered-slots',
   'data-differ',

@@ -1,5 +1,6 @@
 /** Lists the rules, joins findings that differ only in their members, and sorts them. Pure. */
 import { failedMigration } from '../migration.js';
+import { incompleteRestore } from '../restore.js';
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { CERTIFICATE_RULES } from './certificate-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
@@ -26,6 +27,7 @@ export const COMMON_RULES: readonly Rule[] = [
   ...SETTING_RULES,
   smallDisks,
   failedMigration,
+  incompleteRestore,
 ];
 
 /** The members of `vedette serve` have their own rules for these findings. */

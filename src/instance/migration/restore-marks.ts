@@ -1,0 +1,61 @@
+/** The marks of incomplete restores, which `vedette restore` keeps in the record of each shard of its target. Texts are bytes. Pure. */
+import * as v from 'valibot';
+import { count, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
+
+export const RESTORE_COMMAND = ['MIGRATION', 'RESTORE'] as const;
+/** The code of the error for a command that needs a key of an incomplete restore. */
+export const RESTORING = 'RESTORING';
+
+export type RestoreScope = Shaped<typeof scope>;
+const scope = v.object({
+  /** Null for all keys. */
+  pattern: v.nullable(v.string()),
+  /** The first and the last slot of each range; null for all slots. */
+  slots: v.nullable(v.array(v.strictTuple([count, count]))),
+  /** The restore only adds missing keys, so a key that exists is served. */
+  keepsKeys: v.boolean(),
+});
+
+export type TargetMark = Shaped<typeof mark>;
+const mark = v.object({
+  ...scope.entries,
+  /** Random for each run of the command. */
+  id: v.string(),
+  /** The backup location or the files. */
+  source: v.string(),
+  /** Equal for two runs that restore the same data. */
+  content: v.string(),
+  /** All shards have all keys, so other shards may be serving clients again. */
+  isComplete: v.boolean(),
+});
+
+export function parseMarks(text: string): readonly TargetMark[] | null {
+  return text === '' ? [] : parseJson(text, v.array(mark));
+}
+
+export function formatMarks(marks: readonly TargetMark[]): string {
+  return marks.length === 0 ? '' : JSON.stringify(marks);
+}
+
+export function isWholeDataset({ pattern, slots }: RestoreScope): boolean {
+  return pattern === null && slots === null;
+}
+
+/** Whether a restore brings all keys that another one was to bring. */
+export function covers(scope: RestoreScope, other: RestoreScope): boolean {
+  const { pattern, slots } = scope;
+  const hasRange = ([first, last]: readonly [number, number]): boolean =>
+    slots?.some(([from, to]) => from <= first && last <= to) === true;
+  return (
+    (pattern === null || pattern === other.pattern) &&
+    (slots === null || other.slots?.every(hasRange) === true)
+  );
+}
+
+/** The options of `vedette restore` that select these keys. */
+export function describeScope({ pattern, slots }: RestoreScope): string {
+  const ranges = slots?.map(([first, last]) => `${first}-${last}`).join();
+  return [pattern === null ? [] : `--match ${pattern}`, ranges === undefined ? [] : `--slots ${ranges}`]
+    .flat()
+    .join(' ');
+}

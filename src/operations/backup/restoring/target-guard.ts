@@ -1,0 +1,110 @@
+/**
+ * Keeps clients away from the keys of a restore until it is complete, by a mark at each master. Redis and Valkey have no such
+ * mark, and keep serving.
+ *
+ * The marks end in two steps, because a restore that is repeated must not overwrite a shard that serves again: all marks become
+ * complete before the first one is removed.
+ */
+import {
+  covers,
+  formatMarks,
+  isWholeDataset,
+  RESTORE_COMMAND,
+  type TargetMark,
+} from '../../../instance/migration/restore-marks.js';
+import { RestoreError } from './errors.js';
+import type { Master, Masters } from './masters.js';
+import { waitForReplicas } from './replica-wait.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { textOf } from './target-link.js';
+
+export class TargetGuard {
+  /** Whether clients are refused now, as far as this process knows. */
+  isActive = false;
+  /** The data are complete, and only the marks are left to remove. */
+  isComplete = false;
+  private hasBegun = false;
+  private before = new Map<Master, readonly TargetMark[]>();
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly mark: TargetMark,
+  ) {}
+
+  /** Checks the user's rights, and finds out whether an earlier run has got to its last step. @throws RestoreError */
+  async check(masters: Masters): Promise<void> {
+    await masters.each(hasGuard);
+    this.isComplete = marksOf(masters).some(
+      (mark) => mark.isComplete && mark.content === this.mark.content && covers(this.mark, mark),
+    );
+  }
+
+  /**
+   * Takes over the marks of the restores that this one replaces.
+   * @param expectEmpty throws if clients have written keys that the restore must not overwrite. Null if it may. It gets the masters
+   * that have served until now.
+   * @throws RestoreError
+   */
+  async begin(masters: Masters, expectEmpty: ((served: Master[]) => Promise<void>) | null): Promise<void> {
+    const { mark } = this;
+    const isReplaced = (other: TargetMark): boolean => covers(mark, other);
+    if (this.hasBegun && marksOf(masters).some((other) => other.id !== mark.id && covers(other, mark) && isReplaced(other)))
+      throw new RestoreError('REFUSED', 'another restore of these keys has begun');
+    const guarded = (await masters.each(async (master) => ((await hasGuard(master)) ? [master] : []))).flat();
+    const served = guarded.filter(({ marks }) => !marks.some((other) => covers(other, mark) && !other.isComplete));
+    // The mark is set only on an empty server, so a kill leaves none on data that a repetition would then overwrite.
+    const needsEmpty = (master: Master): boolean =>
+      expectEmpty !== null && isWholeDataset(mark) && served.includes(master);
+    await expectEmpty?.(served);
+    this.before = new Map(guarded.map((master) => [master, master.marks]));
+    await masters.each(async (master) => {
+      if (!guarded.includes(master)) return;
+      await setMarks(master, [...master.marks.filter((other) => !isReplaced(other)), mark], needsEmpty(master));
+      this.isActive = true;
+    });
+    this.hasBegun = true;
+    await expectEmpty?.(served);
+  }
+
+  /** For a restore that has failed before its first write, on the connections of {@link begin}. @throws RestoreError */
+  async undo(): Promise<void> {
+    for (const [master, marks] of this.before) if (master.marks !== marks) await setMarks(master, marks);
+    this.isActive = [...this.before.values()].some(({ length }) => length > 0);
+  }
+
+  /** @throws RestoreError */
+  async end(masters: Masters): Promise<void> {
+    const isOwn = (other: TargetMark): boolean =>
+      other.id === this.mark.id || (other.content === this.mark.content && covers(this.mark, other));
+    const change = (next: (own: TargetMark) => TargetMark[]) =>
+      masters.each(async (master) => {
+        if (!master.marks.some(isOwn)) return;
+        await setMarks(master, master.marks.flatMap((mark) => (isOwn(mark) ? next(mark) : mark)));
+        await waitForReplicas(this.platform, master);
+      });
+    this.isComplete = true;
+    if (masters.all.length > 1) await change((own) => [{ ...own, isComplete: true }]);
+    await change(() => []);
+    this.isActive = false;
+  }
+}
+
+export function marksOf({ all }: Masters): TargetMark[] {
+  return all.flatMap(({ marks }) => marks);
+}
+
+/** @param needsEmpty the master must have no keys @throws RestoreError */
+export async function setMarks(master: Master, marks: readonly TargetMark[], needsEmpty = false): Promise<void> {
+  const texts = [master.marks, marks].map(formatMarks);
+  await master.link.call(...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : []));
+  master.marks = marks;
+}
+
+async function hasGuard({ link, info }: Master): Promise<boolean> {
+  if (!info.has('vedette_version')) return false;
+  // This form is invalid, so it admits the connection to no mark that has appeared meanwhile.
+  const text = textOf(await link.ask([...RESTORE_COMMAND, '?']));
+  if (text.startsWith('ERR syntax')) return true;
+  if (text.startsWith('ERR')) return false;
+  throw link.refusal(text, RESTORE_COMMAND.join(' '));
+}
