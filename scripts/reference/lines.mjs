@@ -100,7 +100,10 @@ export const LINES = {
       'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
     ],
     RESTORING: ['no', 'the command needs keys of an [incomplete restore](backups.md#incomplete-restores)'],
-    CONFLICT: ['no', 'to `vedette migrate` or `vedette restore`: another client has changed the state of the target'],
+    CONFLICT: [
+      'no',
+      'to `vedette migrate` or `vedette restore`: another client has changed the state of the target',
+    ],
     UNAPPLIED: ['in part', 'to `vedette migrate`: a write of the batch has failed'],
     NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
     MASTERDOWN: [

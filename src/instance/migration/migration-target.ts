@@ -16,7 +16,13 @@ import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/stream
 import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';
-import { MIGRATION_COMMAND, parseRecord, refusesClients, SLOT_MOVES, type MigrationRecord } from './record.js';
+import {
+  MIGRATION_COMMAND,
+  parseRecord,
+  refusesClients,
+  SLOT_MOVES,
+  type MigrationRecord,
+} from './record.js';
 import { RestoreGate } from './restore-gate.js';
 import { Sweep, SWEEP_ACTIONS } from './retained-keys.js';
 
@@ -41,7 +47,9 @@ export class MigrationTarget implements Gate {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
-    this.restores = new RestoreGate(server, (client, restores) => this.apply(client, Buffer.alloc(0), { restores }));
+    this.restores = new RestoreGate(server, (client, restores) =>
+      this.apply(client, Buffer.alloc(0), { restores }),
+    );
     server.commands.registerUnlisted(this.commandSpec());
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',

@@ -96,6 +96,8 @@ export function updateCommand(expected: MigrationRecord, changes: MigrationRecor
 /** The changes that remove fields of a record. By default only `subjects` stays, so that a later migration updates the copied users. */
 export function cleared(record: MigrationRecord, names = /^(?!subjects$)/): MigrationRecord {
   return Object.fromEntries(
-    Object.keys(record).flatMap((name) => (name !== 'keys' && name !== 'restores' && names.test(name) ? [[name, '']] : [])),
+    Object.keys(record).flatMap((name) =>
+      name !== 'keys' && name !== 'restores' && names.test(name) ? [[name, '']] : [],
+    ),
   );
 }

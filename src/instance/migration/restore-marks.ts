@@ -25,6 +25,8 @@ const mark = v.object({
   source: v.string(),
   /** Equal for two runs that restore the same data. */
   content: v.string(),
+  /** The branch of the dataset that a restore of all keys starts. */
+  branch: v.optional(v.string()),
   /** All shards have all keys, so other shards may be serving clients again. */
   isComplete: v.boolean(),
 });

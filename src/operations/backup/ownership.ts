@@ -1,21 +1,29 @@
 /**
- * A place belongs to one system. No server has a name that lasts, so a system is known by its histories, runs and addresses.
+ * A location belongs to one deployment at a time: a group with its dataset id, or servers whose dataset contains the last backup.
+ * The manifests of one deployment have the same `system`.
  *
- * A source that has none of them may be the same server after a move, or another one. It is refused if the place's system is
- * still there. Otherwise it counts as a further system, whose retention does not apply to the earlier backups.
+ * Another source may be its successor after a loss, and is accepted, because retention spares what it lacks. It is refused if the
+ * owner still runs, and for good if it is a clone or has run beside the owner. Only the operator's consent overrides the latter.
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { BackupError } from './errors.js';
+import { compareDatasets, isSameGroup } from '../../replication/dataset/comparison.js';
+import { shortId, type DatasetIdentity } from '../../replication/dataset/identity.js';
+import { BackupError, hasCode } from './errors.js';
 import { readCatalog, type Catalog } from './format/catalog.js';
 import { Histories } from './format/histories.js';
-import { recipientsOf } from './format/snapshots.js';
-import type { Origin, SegmentHeader } from './format/types.js';
+import { stagesOf, withoutSlots, type Stage } from './format/lineage.js';
+import { noteTimes, writeNote } from './format/notes.js';
+import { identityOfBackup, identityOfSpan } from './format/recorded-identity.js';
+import { recipientsOf, systemOf } from './format/snapshots.js';
+import type { Origin } from './format/types.js';
+import { formatMoment } from './listing/overview.js';
 import type { Place } from './place.js';
 import { answersOf, type Masters } from './taking/masters.js';
 import { isNode, readServer, type ServerState } from './taking/server-state.js';
 import { Servers } from './taking/servers.js';
+import { identityOf } from './taking/source-identity.js';
 
 /** A follower that runs stores a segment within this time. */
 const FOLLOWER_PAUSE_MS = 6000;
@@ -26,13 +34,18 @@ export interface Claimant {
   readonly machine: Pick<Platform, 'clock' | 'timers' | 'random'>;
   readonly masters: Masters;
   readonly place: Place;
+  /** The operator's consent to replace an owner that does not run. */
+  readonly takesOver?: boolean;
 }
 
 export interface Claim {
-  /** The id of the source's system in this place. */
+  /** The id of the source's deployment in this location. */
   readonly system: string;
+  readonly identity: DatasetIdentity;
   readonly warning: string | null;
 }
+
+type Trace = Pick<Stage, 'lastMs' | 'last' | 'manifest' | 'masters'>;
 
 /** What a manifest tells of its source. */
 export function originOf(
@@ -57,7 +70,7 @@ export function originOf(
 
 /**
  * @param follows the source is followed. Only then may it be a replica that was promoted while its master runs on.
- * @throws BackupError `FOREIGN` if another system has the place, `KEY` if plain data would come into an encrypted place
+ * @throws BackupError `FOREIGN` if another deployment has the location, `KEY` if plain data would come into an encrypted one
  */
 export async function claimPlace(
   claimant: Claimant,
@@ -65,7 +78,7 @@ export async function claimPlace(
   follows: boolean,
   signal: AbortSignal,
 ): Promise<Claim> {
-  const { machine, masters, place } = claimant;
+  const { machine, masters, place, takesOver = false } = claimant;
   const recipients = catalog.manifests.map(recipientsOf).findLast(({ length }) => length > 0);
   if (recipients !== undefined && place.encryptor === undefined)
     throw new BackupError(
@@ -73,90 +86,107 @@ export async function claimPlace(
       `${place.description} is encrypted for ${recipients.join(', ')}. Pass public keys with ` +
         '--encrypt-to (--backup-encrypt-to for members), or use a new location for unencrypted backups.',
     );
-  const states = await masters.read();
-  const own = originOf(masters, states, '', null);
-  const known = originsIn(catalog);
-  const refuse = (owner: string): never => {
-    throw foreignPlace(place, owner);
+  const states = await masters.readAnswering();
+  const identity = identityOf(states);
+  const traces = tracesOf(catalog);
+  const lastTraces = new Map(traces.map((trace) => [systemOf(trace.manifest), trace]));
+  const own = traces.findLast(
+    (trace) => lastTraces.get(systemOf(trace.manifest)) === trace && isSameDeployment(identity, trace.last),
+  );
+  const system = own === undefined ? machine.random.hex(16) : systemOf(own.manifest);
+  const newest = traces.at(-1);
+  const refuseBesideOwner = async (evidence: string): Promise<never> => {
+    await noteRefusal(place, identity, newest?.lastMs ?? 0);
+    throw foreignPlace(place, evidence);
   };
-  const newestMs = newestForeignMs(catalog, states);
-  if (newestMs !== null && machine.clock.nowMs() - newestMs <= FOLLOWER_PAUSE_MS) {
-    await delay(machine.timers, FOLLOWER_PAUSE_MS, signal);
-    if ((newestForeignMs(await readCatalog(place), await masters.read()) ?? 0) > newestMs)
-      refuse('its continuous backup is running');
-  }
+  if (await hasForeignFollower(claimant, catalog, identity, signal))
+    await refuseBesideOwner('its continuous backup is running');
+  if (newest === undefined) return { system, identity, warning: null };
 
-  const byId = known.findLast(({ ids }) => overlap(ids, own.ids));
-  const byAddress = known.findLast(({ addresses }) => overlap(addresses, own.addresses));
-  const parents = states.flatMap(({ parent }) => parent?.replid ?? []);
-  const match = byId ?? byAddress ?? known.findLast(({ ids }) => overlap(ids, parents));
-  // The system that came first keeps the place. A copy of its data is another system, although it has its history.
-  const systems = [...new Set(known.map(({ system }) => system))];
-  const mayBeFailover = byAddress !== undefined && (follows || own.kind !== 'server');
-  const rivalCount =
-    match === undefined
-      ? systems.length
-      : systems.indexOf(match.system) + Number(byId === undefined && !mayBeFailover);
-  for (const system of systems.slice(0, rivalCount)) {
-    const origins = known.filter((origin) => origin.system === system);
-    const living = await livingMaster(masters, origins, own, byId === undefined && byAddress === undefined);
-    if (living !== null) refuse(`its master ${living} still runs`);
-    if (system !== match?.system && hasOutlasted(known, system, match?.system))
-      refuse(`${origins[0].masters.join(', ')}, which is still backed up`);
+  const takeOver = catalog.manifests.findLast(({ origin }) => origin?.isTakeOver === true);
+  const current = traces.filter(({ lastMs }) => lastMs >= (takeOver?.atMs ?? 0));
+  const systems = [...new Set(current.map(({ manifest }) => systemOf(manifest)))];
+  // The deployment that came first keeps the location.
+  const rivals = systems.includes(system) ? systems.slice(0, systems.indexOf(system)) : systems;
+  const { addresses } = originOf(masters, states, system, null);
+  const isAtFormerAddress = traces.some(({ manifest }) =>
+    manifest.origin?.addresses.some((address) => addresses.includes(address)),
+  );
+  // Without a label a copy looks like a promoted replica, until its original shows up.
+  const mayBeFailover = isAtFormerAddress && (follows || masters.description.kind !== 'server');
+  const mayBeCopy = own !== undefined && isSameGroup(identity, own.last) === null && !mayBeFailover;
+  for (const trace of [
+    ...rivals.flatMap((rival) => lastTraces.get(rival) ?? []),
+    ...(mayBeCopy ? [own] : []),
+  ]) {
+    // A former address may be another server's by now, so only a source that is new here sends its password there.
+    const living = await livingMaster(masters, trace, states, !isAtFormerAddress);
+    if (living !== null) await refuseBesideOwner(`its master ${living} still runs`);
   }
+  if (own === newest && rivals.length === 0 && systems.length === 1)
+    return { system, identity, warning: null };
 
-  const last = known.at(-1);
-  // Earlier releases noted too little to tell a restart from another server.
-  const system = match?.system ?? (last?.addresses.length === 0 ? last.system : undefined);
-  if (system !== undefined || last === undefined)
-    return { system: system ?? machine.random.hex(16), warning: null };
+  const isRefused = noteTimes(catalog, 'refused', identity.label?.id).some(
+    (atMs) => takeOver === undefined || systemOf(takeOver) !== system || atMs >= takeOver.atMs,
+  );
+  const isSuperseded =
+    own !== undefined &&
+    current.some(({ manifest, lastMs }) => rivals.includes(systemOf(manifest)) && lastMs > own.lastMs);
+  const objection =
+    own === undefined && identity.label?.branch.cause === 'separate'
+      ? `dataset ${shortId(identity.label.id)} is a clone that was separated`
+      : isSuperseded || (isRefused && own !== newest)
+        ? 'it was backed up here while this source ran too'
+        : null;
+  if (objection !== null && !takesOver)
+    throw foreignPlace(
+      place,
+      objection,
+      ' If this source has replaced that deployment, run `vedette backup` once with --take-over.',
+    );
   const warning =
-    `The earlier backups in ${place.description} are from ${last.masters.join(', ')}, and nothing ` +
-    'shows that this is the same deployment. The last of them is kept, and the others expire by their ' +
-    'own --keep';
-  return { system: machine.random.hex(16), warning };
+    `The source does not continue the backups in ${place.description}, because ${compareDatasets(identity, newest.last).reason}. ` +
+    `Their last restore point, ${formatMoment(newest.lastMs)}, is kept until you delete it`;
+  return { system, identity, warning: own === undefined ? warning : null };
 }
 
-export function foreignPlace(place: Place, owner: string): BackupError {
+export function foreignPlace(place: Place, evidence: string, advice = ''): BackupError {
   return new BackupError(
     'FOREIGN',
-    `${place.description} holds the backups of another deployment: ${owner}. Use a separate location for each deployment.`,
+    `${place.description} holds the backups of another deployment: ${evidence}. Use a separate location for each deployment.${advice}`,
   );
 }
 
-/** Whether a segment has a history of these masters. */
-export function isSegmentOf(
-  { pieces, checkpoints, forks }: SegmentHeader,
-  states: readonly ServerState[],
-): boolean {
-  const positions = [...pieces, ...checkpoints.flatMap(({ shards }) => shards)];
-  return overlap(
-    [...positions.map(({ replid }) => replid), ...forks.map(({ parent }) => parent)],
-    historiesOf(states),
+/** Whether a source has the roles of an archived dataset. One shard shows it, because others may be silent, or lost. */
+export function isSameDeployment(source: DatasetIdentity, archived: DatasetIdentity): boolean {
+  const { label, shards } = withoutSlots(archived);
+  return (
+    isSameGroup(source, archived) ??
+    shards.some((shard) => compareDatasets(source, { label, shards: [shard] }).relation === 'contains')
   );
 }
 
-function historiesOf(states: readonly ServerState[]): string[] {
-  return states.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
+/** Keeps a group from taking the location while its owner restarts. The refusal itself stands if the storage fails. */
+export async function noteRefusal(place: Place, { label }: DatasetIdentity, atMs: number): Promise<void> {
+  if (label === null) return;
+  await writeNote(place, 'refused', atMs, label.id).catch((error: Error) =>
+    hasCode(error, 'PLACE') ? undefined : Promise.reject(error),
+  );
 }
 
-/** Oldest first. */
-function originsIn({ manifests, summaries, source }: Catalog): Origin[] {
-  const ends = summaries.flatMap(({ spans }) => spans).at(-1)?.ends ?? [];
-  return manifests
-    .toSorted((a, b) => a.atMs - b.atMs)
-    .map(({ origin, files }, at) => {
-      const ids = files.flatMap(({ position }) => position?.replid ?? []);
-      const noted = origin ?? { ...source, system: '', keepMs: null, masters: [], addresses: [], ids: [] };
-      if (at < manifests.length - 1 || origin !== undefined) return { ...noted, ids: [...noted.ids, ...ids] };
-      return {
-        ...noted,
-        masters: ends.map(({ master }) => master),
-        ids: [...ids, ...ends.map(({ replid }) => replid)],
-      };
-    });
+/** What the location knows of its sources, oldest first. Snapshots count even if they are no restore points. */
+function tracesOf(catalog: Catalog): Trace[] {
+  const histories = new Histories(catalog);
+  const snapshots = catalog.manifests.map((manifest) => ({
+    lastMs: manifest.atMs,
+    last: identityOfBackup(manifest, histories),
+    manifest,
+    masters: manifest.origin?.masters ?? [],
+  }));
+  return [...snapshots, ...stagesOf(catalog)].sort((a, b) => a.lastMs - b.lastMs);
 }
 
+/** Releases before the dataset's identity tell sources apart by these. */
 function idsOf(state: ServerState): string[] {
   return [
     state.replid,
@@ -165,51 +195,46 @@ function idsOf(state: ServerState): string[] {
   ];
 }
 
-function overlap(first: readonly string[], second: readonly string[]): boolean {
-  return first.some((item) => second.includes(item));
-}
-
-/**
- * A master of the system's last backup that still runs, and is none of the source's.
- * @param logsIn the address may be another server's by now, so only the first backup of a source sends its password there
- */
+/** A master at an address of the trace that still has its dataset, and is none of the source's. */
 async function livingMaster(
   { servers }: Masters,
-  origins: readonly Origin[],
-  own: Origin,
+  trace: Trace,
+  own: readonly ServerState[],
   logsIn: boolean,
 ): Promise<string | null> {
-  const { masters, ids } = origins[origins.length - 1];
-  const addresses = masters
-    .filter((name) => !own.masters.includes(name))
+  const addresses = trace.masters
+    .filter((name) => !own.some(({ address }) => formatAddress(address) === name))
     .flatMap((name) => parseAddress(name, 0) ?? []);
   const probes = new Servers(servers.platform, logsIn ? servers.credentials : {}, PROBE_LIMIT_MS);
   const states = await answersOf(addresses.map((address) => readServer(probes, address))).finally(() =>
     probes.close(),
   );
   const living = states.find(
-    (state) => state.isMaster && overlap(idsOf(state), ids) && !overlap(idsOf(state), own.ids),
+    (state) =>
+      state.isMaster &&
+      isSameDeployment(identityOf([state]), trace.last) &&
+      !own.some(({ replid }) => replid === state.replid),
   );
   return living === undefined ? null : formatAddress(living.address);
 }
 
-/** Whether one run of a system was backed up both before and after a backup of another one. */
-function hasOutlasted(known: readonly Origin[], system: string, other: string | undefined): boolean {
-  const idsIn = (origins: readonly Origin[]): string[] =>
-    origins.flatMap((origin) => (origin.system === system ? origin.ids : []));
-  return known.some(
-    (origin, at) =>
-      origin.system === other &&
-      known[at + 1]?.system === system &&
-      overlap(idsIn(known.slice(0, at)), idsIn(known.slice(at))),
+async function hasForeignFollower(
+  { machine, masters, place }: Claimant,
+  catalog: Catalog,
+  identity: DatasetIdentity,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const newestMs = newestForeignMs(catalog, identity);
+  if (newestMs === null || machine.clock.nowMs() - newestMs > FOLLOWER_PAUSE_MS) return false;
+  await delay(machine.timers, FOLLOWER_PAUSE_MS, signal);
+  return (
+    (newestForeignMs(await readCatalog(place), identityOf(await masters.readAnswering())) ?? 0) > newestMs
   );
 }
 
-/** The newest time of the stream, if its histories are not related to those of the masters. */
-function newestForeignMs(catalog: Catalog, states: readonly ServerState[]): number | null {
+/** The newest time of the stream, if it is that of another deployment. */
+function newestForeignMs(catalog: Catalog, source: DatasetIdentity): number | null {
   const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
-  const histories = new Histories(catalog);
-  const own = historiesOf(states);
-  const isOwn = span?.ends.some(({ replid }) => own.some((id) => histories.sharedUntil(replid, id) >= 0));
-  return span === undefined || isOwn ? null : span.toMs;
+  if (span === undefined) return null;
+  return isSameDeployment(source, identityOfSpan(span, new Histories(catalog))) ? null : span.toMs;
 }

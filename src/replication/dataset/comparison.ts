@@ -21,6 +21,8 @@ const CONTAINS: Comparison = {
   reason: 'its replication history includes the last write',
 };
 
+const SAME_PROCESS: Comparison = { relation: 'contains', reason: 'its master has run ever since' };
+
 /** How `candidate` relates to `known`, for example a running group to its last backup. */
 export function compareDatasets(candidate: DatasetIdentity, known: DatasetIdentity): Comparison {
   const [own, other] = [candidate.label, known.label];
@@ -75,6 +77,9 @@ function compareShard(
   const heirs = candidates.filter(({ histories }) => sharedPoint(known.histories, histories) !== null);
   const haveMoved = movesKeys && known.slots !== null && hasSlots(candidates, known);
   if (heirs.length === 0) {
+    // A master that has been a replica meanwhile shows a second history.
+    const same = candidates.filter(({ runId, histories }) => runId === known.runId && histories.length === 1);
+    if (known.runId !== undefined && same.length > 0 && hasSlots(same, known)) return SAME_PROCESS;
     const isRemoved =
       known.durableGroup !== undefined &&
       candidates.every(

@@ -47,6 +47,8 @@ export const shardPositionShape = v.object({
   slots: v.nullable(v.array(v.strictTuple([count, count]))),
   /** The id of the shard's durable group. */
   durableGroup: v.optional(hex),
+  /** The master's process. It stands in for the history of a stock master, which takes a new id whenever it makes or frees its backlog. */
+  runId: v.optional(v.string()),
   /** Never evidence that a dataset has a write. */
   keyCount: v.optional(count),
 });

@@ -11,6 +11,7 @@ export interface BackupFlags extends ServerFlags {
   readonly to: string;
   readonly encryptTo?: string;
   readonly follow?: true;
+  readonly takeOver?: true;
   readonly keep?: number;
   readonly snapshotEvery?: number;
   readonly bufferMb: number;
@@ -41,6 +42,7 @@ export function addBackupCommand(
       'the interval between snapshots with --follow (default: 6h)',
       parseDuration,
     )
+    .option('--take-over', 'make this source the owner of a location whose deployment it has replaced')
     .option('--buffer-mb <number>', 'memory for buffering writes during a storage outage', countFrom(1), 128)
     .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
     .option('--json', 'print JSON, one object per line');
@@ -48,6 +50,8 @@ export function addBackupCommand(
     async (_member: unknown, flags: BackupFlags, command: Command) => {
       if (flags.snapshotEvery !== undefined && flags.follow === undefined)
         command.error('error: --snapshot-every needs --follow');
+      if (flags.takeOver !== undefined && flags.follow !== undefined)
+        command.error('error: --take-over needs a single backup, without --follow');
       // A backup by hand beside a member that encrypts must not be plain.
       const encryptTo =
         flags.encryptTo ?? (platform.processes.environment.VEDETTE_BACKUP_ENCRYPT_TO || undefined);

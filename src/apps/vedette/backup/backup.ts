@@ -99,7 +99,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
   };
   show('Waiting for the snapshot');
   const { manifest, servers, deletedCount } = await takeBackup(
-    { machine, masters, place },
+    { machine, masters, place, takesOver: flags.takeOver },
     flags.keep ?? null,
     { onProgress, onWarning },
     signal,
@@ -146,7 +146,7 @@ async function follow({ machine, masters, place, screen, flags, signal }: Run): 
   const { Follower, followerSettings, Notes } = await import('../../../operations/backup/following/index.js');
   const { clock, timers } = machine;
   // A wrong address or login ends the command. Later faults are waited out.
-  await masters.read();
+  await masters.readAnswering();
   const { archive } = await openArchive(machine, place, masters.description);
   const notes = new Notes((event) => {
     const line = `${screen.timeOfDay(clock.nowMs())}  ${eventText(event)}`;

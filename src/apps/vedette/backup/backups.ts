@@ -1,6 +1,13 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
-import { describeLost, lossTimesOf } from '../../../operations/backup/format/lost-shards.js';
+import { deleteLost } from '../../../operations/backup/following/deletion.js';
+import type { Loss } from '../../../operations/backup/format/lineage.js';
+import {
+  describeLost,
+  formatSlots,
+  keyCountOf,
+  optionsFor,
+} from '../../../operations/backup/listing/datasets.js';
 import { isMidRestore, recipientsOf } from '../../../operations/backup/format/snapshots.js';
 import type { Gap, Window } from '../../../operations/backup/format/timeline.js';
 import type { Manifest } from '../../../operations/backup/format/types.js';
@@ -18,7 +25,7 @@ import {
 } from '../../../operations/backup/listing/overview.js';
 import { Verification } from '../../../operations/backup/listing/verification.js';
 import { withPrivateKeys } from '../../../operations/backup/keys.js';
-import { openPlace } from '../../../operations/backup/place.js';
+import { openPlace, type Place } from '../../../operations/backup/place.js';
 import { counted, formatBytes, formatDuration } from '../../../operations/monitoring/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -40,6 +47,8 @@ export async function backups(
   const verifies = flags.verify ?? false;
   const storing = withStorage(platform);
   const place = await withPrivateKeys(storing, await openPlace(storing, placeText), flags.identity);
+  if (flags.delete !== undefined)
+    return await deleteHistory(screen, place, flags.delete, platform.clock.nowMs());
   const catalog = await readRestorable(place);
   const overview = await overviewOf(place, catalog);
   if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());
@@ -74,6 +83,18 @@ export async function backups(
   }
   for (const problem of problems) screen.error(`vedette: ${problem}`);
   return ok ? 0 : 1;
+}
+
+async function deleteHistory(screen: Screen, place: Place, lastMs: number, nowMs: number): Promise<number> {
+  const { loss, snapshots, isGone } = await deleteLost(place, lastMs, nowMs);
+  const subject = `restore point of ${describeLost(loss)} at ${formatMoment(lastMs)}`;
+  if (screen.isJson) screen.json({ ok: true, deleted: isGone, snapshots });
+  else if (isGone) screen.line(`Deleted the last ${subject}, and ${counted(snapshots, 'snapshot')}.`);
+  else
+    screen.line(
+      `The last ${subject} is no longer spared. It expires by --keep, like the other backups of its source.`,
+    );
+  return 0;
 }
 
 function print(screen: Screen, name: string, { source }: Catalog, overview: Overview, nowMs: number): void {
@@ -121,12 +142,20 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
         ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),
       )
       .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
-    ...lossTimesOf(overview.lostShards).map((atMs) => ({ atMs, text: colors.red(lossText(overview, atMs)) })),
+    ...overview.losses.map((loss) => ({ atMs: loss.lastMs, text: colors.red(lossText(loss)) })),
+    ...overview.silences.map(({ fromMs, toMs, slots }) => ({
+      atMs: fromMs,
+      text: colors.yellow(`the slots ${formatSlots(slots)} do not answer until ${formatMoment(toMs)}`),
+    })),
     ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
     ...overview.restores.map((mark) => ({ atMs: mark.atMs, text: colors.red(restoreText(mark)) })),
   ];
   for (const { atMs, text } of rows.sort((a, b) => a.atMs - b.atMs))
     screen.line(`  ${formatMoment(atMs)}  ${text}`);
+  if (overview.losses.length > 0)
+    screen.line(
+      '--keep spares the last restore point of each history that has ended. To delete one, add --delete with its time.',
+    );
   const newest = windows.at(-1);
   if (newest !== undefined)
     screen.line(`The latest restore point is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
@@ -136,9 +165,8 @@ function gapText({ fromMs, toMs, kind }: Gap): string {
   return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
 }
 
-function lossText({ lostShards }: Overview, atMs: number): string {
-  const lost = lostShards.filter(({ lastMs }) => lastMs === atMs);
-  return `the history of ${describeLost(lost)} ends; before it: --until ${formatMoment(atMs)}`;
+function lossText(loss: Loss): string {
+  return `the history of ${describeLost(loss)} ends; before it: ${optionsFor(loss)}`;
 }
 
 function markText({ command, database, beforeMs }: Flush): string {
@@ -152,7 +180,17 @@ function restoreText({ isEnd, beforeMs }: Restore): string {
   return `a restore begins; restore points are incomplete until it ends${before}`;
 }
 
-function jsonOf({ windows, gaps, marks, restores, lostShards, snapshots, manifests, streamBytes }: Overview) {
+function jsonOf({
+  windows,
+  gaps,
+  marks,
+  restores,
+  losses,
+  silences,
+  snapshots,
+  manifests,
+  streamBytes,
+}: Overview) {
   const emptyIds = suddenlyEmpty(manifests).map(({ id }) => id);
   const incompleteIds = manifests.filter(isMidRestore).map(({ id }) => id);
   const withTexts = <Span extends Window>(span: Span) => ({
@@ -171,7 +209,15 @@ function jsonOf({ windows, gaps, marks, restores, lostShards, snapshots, manifes
       before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
     restores: restores.map(({ atMs, isEnd }) => ({ at: formatMoment(atMs), atMs, isEnd })),
-    lostShards: lostShards.map(({ lastMs }) => ({ before: formatMoment(lastMs), beforeMs: lastMs })),
+    lostShards: losses.map((loss) => ({
+      before: formatMoment(loss.lastMs),
+      beforeMs: loss.lastMs,
+      dataset: loss.identity.label?.id ?? null,
+      slots: loss.slots,
+      keys: keyCountOf(loss),
+      relation: loss.relation,
+    })),
+    silentShards: silences.map(withTexts),
     snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys, recipients }) => ({
       id,
       name,

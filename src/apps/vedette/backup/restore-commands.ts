@@ -11,6 +11,7 @@ import { parseSlots } from './slot-ranges.js';
 
 export interface ListingFlags {
   readonly verify?: true;
+  readonly delete?: number;
   readonly identity?: readonly string[];
   readonly json?: true;
 }
@@ -46,6 +47,11 @@ export function addRestoreCommands(
     .description('list the restore points in a backup location')
     .argument('<location>', 'the backup location: a directory or s3://bucket/prefix')
     .option('--verify', 'verify the backups by reading and loading them')
+    .addOption(
+      new Option('--delete <time>', 'delete the backups of the lost data whose history ends at this time')
+        .argParser((text) => parseMoment(text, platform.clock))
+        .conflicts('verify'),
+    )
     .addOption(identityOption())
     .option('--json', 'print one JSON object')
     .action(async (place: string, flags: ListingFlags) => {
@@ -84,10 +90,10 @@ export function addRestoreCommands(
     .option('--data-only', 'do not restore users and settings')
     .option('--allow-incomplete', 'accept a backup that was taken during an incomplete restore')
     .addOption(
-      new Option('--discard', 'in place of --from: give up an interrupted restore, and delete its keys').conflicts([
-        ...NEEDS_BACKUP,
-        'serveIncomplete',
-      ]),
+      new Option(
+        '--discard',
+        'in place of --from: give up an interrupted restore, and delete its keys',
+      ).conflicts([...NEEDS_BACKUP, 'serveIncomplete']),
     )
     .addOption(
       new Option(

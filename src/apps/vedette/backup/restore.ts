@@ -103,12 +103,20 @@ export async function restore(
   }
 }
 
-async function abandon(platform: Platform, screen: Screen, flags: RestoreFlags, command: Command): Promise<number> {
+async function abandon(
+  platform: Platform,
+  screen: Screen,
+  flags: RestoreFlags,
+  command: Command,
+): Promise<number> {
   const { machine, servers } = await serversFrom(platform, flags, command);
   const outcome = flags.discard ? 'discard' : 'serve';
   const { targets, deletedKeys } = await abandonRestore(machine, { ...servers, slots: flags.slots }, outcome);
   if (screen.isJson) screen.json({ ok: true, targets, deletedKeys });
-  else screen.line(`Gave up the restore into ${listed(targets, 6)}, and deleted ${counted(deletedKeys, 'key')}. Clients are served.`);
+  else
+    screen.line(
+      `Gave up the restore into ${listed(targets, 6)}, and deleted ${counted(deletedKeys, 'key')}. Clients are served.`,
+    );
   return 0;
 }
 

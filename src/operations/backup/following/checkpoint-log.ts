@@ -1,8 +1,10 @@
 /** Holds checkpoints back until they are restorable, and divides them into periods. Pure. */
+import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import type { Checkpoint, ShardState } from '../format/types.js';
+import type { SilentShards } from './silent-shards.js';
 
 /** After a longer time without a checkpoint the times of the writes are not known well enough. */
-const LONGEST_STEP_MS = 3000;
+export const LONGEST_STEP_MS = 3000;
 const MOST_WAITING = 2400;
 
 export interface Coverage {
@@ -15,6 +17,8 @@ export interface Coverage {
 interface Observation {
   readonly atMs: number;
   readonly shards: readonly ShardState[];
+  readonly identity?: DatasetIdentity;
+  readonly silent?: SilentShards;
 }
 
 export class CheckpointLog {
@@ -37,12 +41,17 @@ export class CheckpointLog {
   }
 
   /** Returns false for the state of a replica that stands in for its master, and is behind what the master has told. */
-  observe(atMs: number, shards: readonly ShardState[]): boolean {
+  observe(
+    atMs: number,
+    shards: readonly ShardState[],
+    identity?: DatasetIdentity,
+    silent?: SilentShards,
+  ): boolean {
     const isBehind = ({ replid, offset }: ShardState): boolean =>
       this.observed.some((earlier) => earlier.replid === replid && offset < earlier.offset);
     if (shards.some(isBehind)) return false;
     this.observed = shards;
-    if (this.waiting.push({ atMs, shards }) > MOST_WAITING) this.waiting.shift();
+    if (this.waiting.push({ atMs, shards, identity, silent }) > MOST_WAITING) this.waiting.shift();
     return true;
   }
 
@@ -70,11 +79,20 @@ export class CheckpointLog {
     const { taken, settled } = this;
     this.settled = [];
     this.taken = settled.at(-1) ?? taken;
-    return taken !== null && taken.period === settled.at(0)?.period ? [taken, ...settled] : settled;
+    // An identity is large, and those between the ends of a period add nothing.
+    const own = settled.map((checkpoint, at) => {
+      const isInner = [settled[at - 1] ?? taken, settled[at + 1]].every(
+        (other) => other?.period === checkpoint.period,
+      );
+      return isInner ? { ...checkpoint, identity: undefined } : checkpoint;
+    });
+    return taken !== null && taken.period === settled.at(0)?.period
+      ? [{ ...taken, identity: undefined }, ...own]
+      : own;
   }
 
   private add(
-    { atMs, shards }: Observation,
+    { atMs, shards, identity, silent }: Observation,
     streams: readonly Coverage[],
     live: ReadonlySet<Coverage>,
   ): void {
@@ -83,13 +101,29 @@ export class CheckpointLog {
     const isClose = last !== null && stepMs >= 0 && stepMs <= LONGEST_STEP_MS;
     const goesOn =
       isClose &&
+      identity?.label?.branch.id === last.checkpoint.identity?.label?.branch.id &&
+      String(silent?.slots) === String(last.checkpoint.silent?.slots) &&
       streams.length === last.streams.length &&
       streams.every((stream, at) => stream === last.streams[at]);
-    // A shard has got its first slots or has lost its last ones. As in any move, a checkpoint counts until the next one.
+    // A shard has got its first slots or has lost its last ones, or a branch has begun. As in any move, a checkpoint counts until the next one.
     if (isClose && !goesOn && last.streams.every((stream) => live.has(stream)))
-      this.settled.push({ ...last.checkpoint, atMs });
+      this.settled.push({ ...last.checkpoint, atMs, shards: reached(last.checkpoint, shards) });
     const period = goesOn ? last.checkpoint.period : `${this.writer}-${++this.periods}`;
-    this.last = { checkpoint: { atMs, period, shards }, streams };
+    const checkpoint = {
+      atMs,
+      period,
+      shards: [...shards, ...(silent?.shards ?? [])],
+      identity: identity && { ...identity, shards: [...identity.shards, ...(silent?.positions ?? [])] },
+      silent: silent && { slots: silent.slots, sinceMs: silent.sinceMs },
+    };
+    this.last = { checkpoint, streams };
     this.settled.push(this.last.checkpoint);
   }
+}
+
+/** The states at the end of a period. If only the branch has changed, the writes since its last checkpoint belong to it too. */
+function reached({ shards }: Checkpoint, next: readonly ShardState[]): readonly ShardState[] {
+  const layoutOf = (states: readonly ShardState[]): string =>
+    JSON.stringify(states.map(({ replid, slots, arriving }) => [replid, slots, arriving]));
+  return layoutOf(shards) === layoutOf(next) ? next : shards;
 }

@@ -8,11 +8,15 @@ import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
+import { Histories } from '../format/histories.js';
 import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { identityOfSpan } from '../format/recorded-identity.js';
 import { readSegment } from '../format/segments.js';
 import { systemOf } from '../format/snapshots.js';
+import { summaryOf } from '../format/summaries.js';
 import { timelineOf } from '../format/timeline.js';
-import { claimPlace, foreignPlace, isSegmentOf } from '../ownership.js';
+import { claimPlace, foreignPlace, isSameDeployment, noteRefusal, type Claim } from '../ownership.js';
+import { identityOf } from '../taking/source-identity.js';
 import type { FollowerContext } from './context.js';
 import { Recorder } from './recorder.js';
 import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './upkeep.js';
@@ -28,7 +32,7 @@ const FOREIGN_LOOKS = 3;
 const UPKEEP_INTERVAL_MS = 10 * 60_000;
 const FIRST_UPKEEP_MS = 30_000;
 
-type StopReason = 'aborted' | 'older-writer' | 'archive-lost';
+type StopReason = 'aborted' | 'older-writer' | 'archive-lost' | 'other-dataset';
 
 export class Follower {
   /** The recent segments at the last look; null before the first one. */
@@ -62,8 +66,8 @@ export class Follower {
       if (signal.aborted) break;
       const startedAtMs = machine.clock.monotonicMs();
       let reason: StopReason;
-      [isStored, reason] = await this.record(catalog, claim.system, signal);
-      if (reason === 'archive-lost') notes.newestMs = null;
+      [isStored, reason] = await this.record(catalog, claim, signal);
+      if (reason === 'archive-lost' || reason === 'other-dataset') notes.newestMs = null;
       else if ((await this.standBy(signal)) === 'foreign') {
         // Only the objects of a false start go. Backups of a longer time may be the only ones of their system.
         const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
@@ -71,6 +75,7 @@ export class Follower {
           await this.attempt('upkeep', async () =>
             withdraw(place, await readCatalog(place), claim.system, this.writer),
           );
+        await noteRefusal(place, claim.identity, machine.clock.nowMs());
         throw foreignPlace(place, 'its continuous backup is running');
       }
     }
@@ -88,12 +93,12 @@ export class Follower {
 
   private async record(
     catalog: Catalog,
-    system: string,
+    claim: Claim,
     signal: AbortSignal,
   ): Promise<[isStored: boolean, StopReason]> {
     const { clock, timers, random } = this.context.machine;
     const machine = { clock: archiveClock(clock, catalog), timers, random };
-    const recorder = new Recorder({ ...this.context, machine, archive: this.archive }, catalog, system);
+    const recorder = new Recorder({ ...this.context, machine, archive: this.archive }, catalog, claim);
     this.writer = recorder.writer;
     const ending = new AbortController();
     const end = (): void => ending.abort();
@@ -101,12 +106,12 @@ export class Follower {
     const tasks = [
       recorder.run(ending.signal),
       this.untilReasonToStop(recorder.writer, ending.signal),
-      this.keepUp(recorder, system, ending.signal),
+      this.keepUp(recorder, claim.system, ending.signal),
     ] as const;
     await Promise.allSettled(tasks.map((task) => task.finally(end)));
     signal.removeEventListener('abort', end);
     const [isStored, reason] = await Promise.all(tasks);
-    return [isStored, reason];
+    return [isStored, recorder.hasOtherDataset ? 'other-dataset' : reason];
   }
 
   private async untilReasonToStop(writer: string, signal: AbortSignal): Promise<StopReason> {
@@ -141,7 +146,7 @@ export class Follower {
 
   /** Followers that start together find the place empty. So only the segments of the other one show whose servers it follows. */
   private async standBy(signal: AbortSignal): Promise<'ended' | 'foreign'> {
-    const { machine, masters, place, notes } = this.context;
+    const { machine, notes } = this.context;
     if (signal.aborted) return 'ended';
     const related = new Set([this.writer]);
     const foreignLooks = new Map<string, number>();
@@ -156,9 +161,7 @@ export class Follower {
       else if (machine.clock.monotonicMs() - heardAtMs >= TAKE_OVER_AFTER_MS) break;
       for (const [writer, name] of writers ?? []) {
         if (related.has(writer)) continue;
-        const isRelated = await this.attempt('claim', async () =>
-          isSegmentOf(await readSegment(place, null, name), await masters.read()),
-        );
+        const isRelated = await this.attempt('claim', () => this.isOwnSegment(name));
         if (isRelated === true) related.add(writer);
         // Of two writers the younger one yields.
         if (isRelated !== false || [...(writers?.keys() ?? [])].some((other) => other < writer)) continue;
@@ -169,6 +172,16 @@ export class Follower {
     }
     notes.isStandby = false;
     return 'ended';
+  }
+
+  /** Null if the segment has no checkpoint. */
+  private async isOwnSegment(name: string): Promise<boolean | null> {
+    const { masters, place } = this.context;
+    const summary = summaryOf(name, name, await readSegment(place, null, name));
+    const span = summary.spans.at(-1);
+    if (span === undefined) return null;
+    const archived = identityOfSpan(span, new Histories({ manifests: [], summaries: [summary] }));
+    return isSameDeployment(identityOf(await masters.readAnswering()), archived);
   }
 
   /** The writers of the segments that have appeared since the last look, each with its last one; null if the storage fails. */

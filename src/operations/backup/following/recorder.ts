@@ -1,6 +1,7 @@
 /** Archives all shards: asks the masters for checkpoints, keeps a stream and a snapshot for each, and seals segments. */
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
+import { isSameGroup } from '../../../replication/dataset/comparison.js';
 import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
@@ -8,18 +9,22 @@ import { encodePiece, encodeSegment } from '../format/segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
-import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
+import type { Fork, Manifest, ShardState, SlotRanges, Summary } from '../format/types.js';
+import { formatSlots } from '../listing/datasets.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
+import type { Claim } from '../ownership.js';
 import { replayTest } from '../restoring/stream-commands.js';
+import { identityOf } from '../taking/source-identity.js';
 import { isNode, mayBeReplaced, type ServerState } from '../taking/server-state.js';
 import { sourceError } from '../taking/servers.js';
 import { AccessLog } from './access-log.js';
-import { CheckpointLog } from './checkpoint-log.js';
+import { CheckpointLog, LONGEST_STEP_MS } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
 import { SegmentQueue } from './segment-queue.js';
 import { ShardSnapshots } from './shard-snapshots.js';
 import { shardStates } from './shard-states.js';
 import { ShardStream } from './shard-stream.js';
+import { lastArchived, silentSlots, type SilentShards } from './silent-shards.js';
 
 const CHECKPOINT_INTERVAL_MS = 250;
 const SEGMENT_INTERVAL_MS = 2000;
@@ -39,6 +44,8 @@ const LONGEST_PAUSE_MS = 10 * 60_000;
 export class Recorder {
   /** Begins with the time of the start, so the smaller id of two is that of the older recorder. */
   readonly writer: string;
+  /** The servers have another dataset than the one that has claimed the location. That ends the recording. */
+  hasOtherDataset = false;
   private manifests: readonly Manifest[];
   /** Those of the queue included. */
   private summaries: Summary[];
@@ -58,11 +65,12 @@ export class Recorder {
   private nameMs = 0;
   private restorablePeriod = '';
   private hasUnownedSlots = false;
+  private silence: { readonly sinceMs: number; readonly slots: string; shards?: SilentShards } | null = null;
 
   constructor(
     private readonly context: FollowerContext,
     contents: Contents,
-    system: string,
+    private readonly claim: Claim,
   ) {
     const { machine, notes } = context;
     this.writer = machine.clock.nowMs().toString(16).padStart(11, '0') + machine.random.hex(5);
@@ -71,7 +79,7 @@ export class Recorder {
     this.checkpoints = new CheckpointLog(this.writer);
     this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
     this.access = new AccessLog(context, this.writer, this.queue);
-    this.snapshots = new ShardSnapshots(context, system, this.access, (manifest) => {
+    this.snapshots = new ShardSnapshots(context, claim.system, this.access, (manifest) => {
       if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
         notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
       if (isMidRestore(manifest)) notes.warn(`The snapshot ${manifest.id} ${MID_RESTORE_TEXT}`);
@@ -86,7 +94,8 @@ export class Recorder {
     // A look at masters that hang takes long, and the segments must not wait for it.
     const sealing = timers.every(SEAL_CHECK_MS, () => this.sealIfDue());
     try {
-      while (!signal.aborted) await Promise.all([this.look(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
+      while (!signal.aborted && !this.hasOtherDataset)
+        await Promise.all([this.look(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
       await this.snapshots.end();
       await this.look(false);
       for (
@@ -123,32 +132,62 @@ export class Recorder {
     const { masters, machine, notes } = this.context;
     if (this.isFull) return;
     try {
-      const states = await masters.read();
-      this.expectLeaders(states);
-      const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
-      if (shards !== null) this.noteSlots(shards);
+      const states = this.leadersAmong(await masters.readAnswering());
+      const identity = identityOf(states);
+      this.hasOtherDataset ||= isSameGroup(identity, this.claim.identity) === false;
+      if (this.hasOtherDataset) return;
+      const absent = silentSlots(states);
+      const isWhole = absent.length === 0;
+      const shards =
+        shardStates(states, null, absent) ?? shardStates(states, await masters.readAnswering(), absent);
+      if (shards !== null && isWhole) this.noteSlots(shards);
       await this.access.look(states);
-      this.follow(states);
+      this.follow(states, isWhole);
       this.settle();
+      const silent = this.silentShards(absent);
       // The time is taken last, so a checkpoint has no write of a later time.
-      const isCurrent = shards === null || this.checkpoints.observe(machine.clock.nowMs(), shards);
+      const isCurrent =
+        shards === null ||
+        (!isWhole && silent === undefined) ||
+        this.checkpoints.observe(machine.clock.nowMs(), shards, identity, silent);
       if (takesSnapshots && isCurrent)
         for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master, states);
-      notes.clear('masters');
+      if (isWhole) notes.clear('masters');
+      else
+        notes.problem(
+          'masters',
+          `No master answers for the slots ${formatSlots(absent)}. The other shards are archived.`,
+        );
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       notes.problem('masters', error.message);
     }
   }
 
-  /** The stream ends too, because its heartbeats would make segments, and these keep a follower that reaches the successor on standby. @throws BackupError */
-  private expectLeaders(masters: readonly ServerState[]): void {
-    const doubtful = masters
-      .filter((each) => !isNode(each) || each.myself.slots.length > 0)
-      .find(mayBeReplaced);
-    if (doubtful === undefined) return;
-    this.streams.get(doubtful.replid)?.unlink();
-    throw sourceError(doubtful.address, 'it has lost its replicas, so another server may have later writes');
+  /**
+   * Leaves out the masters that may have a successor. Their streams end too, because their heartbeats would make segments, and
+   * these keep a follower that reaches the successor on standby.
+   * @throws BackupError if no master with data is left
+   */
+  private leadersAmong(masters: readonly ServerState[]): ServerState[] {
+    const withData = masters.filter((each) => !isNode(each) || each.myself.slots.length > 0);
+    const doubtful = withData.filter(mayBeReplaced);
+    for (const { replid } of doubtful) this.streams.get(replid)?.unlink();
+    if (doubtful.length > 0 && doubtful.length === withData.length)
+      throw sourceError(
+        doubtful[0].address,
+        'it has lost its replicas, so another server may have later writes',
+      );
+    return masters.filter((master) => !doubtful.includes(master));
+  }
+
+  /** Undefined while the silence may be a failover, whose restore points would lack the first writes of the successor. */
+  private silentShards(slots: SlotRanges): SilentShards | undefined {
+    const nowMs = this.context.machine.clock.monotonicMs();
+    if (slots.length === 0) this.silence = null;
+    else if (this.silence?.slots !== String(slots)) this.silence = { sinceMs: nowMs, slots: String(slots) };
+    if (this.silence === null || nowMs - this.silence.sinceMs <= LONGEST_STEP_MS) return undefined;
+    return (this.silence.shards ??= lastArchived(slots, this.summaries, this.histories()));
   }
 
   private noteSlots(shards: readonly ShardState[]): void {
@@ -158,10 +197,11 @@ export class Recorder {
     this.hasUnownedSlots = text !== null;
   }
 
-  private follow(masters: readonly ServerState[]): void {
+  /** @param areAll otherwise the streams of absent masters go on, because their replicas may still send */
+  private follow(masters: readonly ServerState[], areAll: boolean): void {
     const { streams, context } = this;
     const ended = [...streams.values()].filter(
-      (stream) => stream.isBroken || !masters.some(({ replid }) => replid === stream.replid),
+      (stream) => stream.isBroken || (areAll && !masters.some(({ replid }) => replid === stream.replid)),
     );
     if (ended.length > 0) this.seal();
     for (const stream of ended) {
@@ -304,7 +344,7 @@ export class Recorder {
   private onStored(summary: Summary): void {
     const { notes } = this.context;
     const span = restorableSpans({ manifests: [], summaries: [summary] }, this.histories()).at(-1);
-    if (span === undefined) return;
+    if (span === undefined || span.silent !== undefined) return;
     notes.newestMs = span.toMs;
     if (span.period !== this.restorablePeriod) notes.tell({ event: 'restorable', fromMs: span.fromMs });
     this.restorablePeriod = span.period;

@@ -1,6 +1,6 @@
 /** Decides which objects an archive can lose. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
-import { lossTimesOf, lostShardsOf } from '../format/lost-shards.js';
+import { lossesOf, stagesOf } from '../format/lineage.js';
 import { idIn } from '../format/names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
@@ -11,8 +11,6 @@ import type { Manifest, Summary } from '../format/types.js';
 const OVERLAP_MS = 1000;
 /** A segment is named after the time of its sealing, which follows its last write. */
 const SEALING_MS = 5000;
-/** Each loss of one or more shards keeps a restore point beyond `--keep`. */
-const MAX_SPARED_LOSSES = 3;
 
 export interface Retention {
   /** The system that deletes. The backups of another one expire by the retention with which its last one was taken. */
@@ -31,12 +29,25 @@ export interface Expired {
 /**
  * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
  * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind, and empty backups do not
- * replace the last one with keys. The last restore point of a lost shard stays too.
+ * replace the last one with keys.
+ *
+ * Age alone deletes only what a later restore point is known to contain: the last one of each loss stays until the operator deletes
+ * it. If that was the last one of its system, all backups of that system go.
  */
 export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
+  const stages = stagesOf(contents);
+  const losses = lossesOf(contents, stages);
+  const isDeletedSystem = (id: string): boolean => {
+    const last = stages.findLast(({ manifest }) => systemOf(manifest) === id);
+    return id !== system && losses.some(({ identity, isDeleted }) => isDeleted && identity === last?.last);
+  };
   const horizonsMs = new Map<string, { readonly complete: number; readonly any: number }>();
   for (const id of new Set(contents.manifests.map(systemOf))) {
     const manifests = contents.manifests.filter((manifest) => systemOf(manifest) === id);
+    if (isDeletedSystem(id)) {
+      horizonsMs.set(id, { any: Infinity, complete: Infinity });
+      continue;
+    }
     const ownKeepMs = (id === system ? keepMs : manifests.at(-1)?.origin?.keepMs) ?? Infinity;
     const horizonAmong = (some: readonly Manifest[]): number =>
       horizonOf({ manifests: some, summaries: contents.summaries }, nowMs - ownKeepMs);
@@ -50,21 +61,18 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
   const isKept = (manifest: Manifest): boolean =>
     manifest.atMs >= (horizonsMs.get(systemOf(manifest))?.[isMidRestore(manifest) ? 'any' : 'complete'] ?? 0);
   const spared = [...horizonsMs.keys()].flatMap((id) => {
+    if (isDeletedSystem(id)) return [];
     const manifests = contents.manifests.filter(
       (manifest) => systemOf(manifest) === id && !isMidRestore(manifest),
     );
     const own = { ...contents, manifests };
     return [...lastWithKeys(manifests), ...beforeLastFlush(own)]
       .filter((manifest) => !isKept(manifest))
-      .map((manifest) => periodOf(manifest, own))
-      .concat(
-        lossTimesOf(lostShardsOf(own))
-          .slice(-MAX_SPARED_LOSSES)
-          .map((lastMs) => periodBefore(lastMs, own)),
-      );
+      .map((manifest) => periodOf(manifest, own));
   });
+  const lost = losses.flatMap(({ lastMs, isDeleted }) => (isDeleted ? [] : periodBefore(lastMs, contents)));
   const isSpared = (fromMs: number, toMs = fromMs): boolean =>
-    spared.some((period) => period.fromMs <= toMs && fromMs <= period.toMs);
+    [...spared, ...lost].some((period) => period.fromMs <= toMs && fromMs <= period.toMs);
   const histories = new Histories(contents);
   const summaries = (staying: readonly Manifest[]): Summary[] => {
     const kept = [...contents.manifests.filter(isKept), ...staying];
@@ -80,6 +88,7 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     const isNeeded = ({ through, ranges, spans }: Summary): boolean =>
       (idIn(through)?.atMs ?? Infinity) >= sinceMs ||
       isSpared(spans.at(0)?.fromMs ?? idIn(through)?.atMs ?? 0, idIn(through)?.atMs) ||
+      isSpared((idIn(through)?.atMs ?? 0) - SEALING_MS, idIn(through)?.atMs) ||
       ranges.some(({ replid, to }) => continuesKept(replid, to, 0)) ||
       spans.some(({ ends, toMs }) => ends.some(({ replid, offset }) => continuesKept(replid, offset, toMs)));
     return contents.summaries.filter((summary) => !isNeeded(summary));
@@ -141,9 +150,7 @@ function periodOf(manifest: Manifest, contents: Contents): Window {
 /** The snapshots and the stream of one restore point. */
 function periodBefore(atMs: number, contents: Contents): Window {
   const isBackup = contents.manifests.some((manifest) => manifest.isWhole && manifest.atMs === atMs);
-  return isBackup
-    ? { fromMs: atMs, toMs: atMs }
-    : { fromMs: horizonOf(contents, atMs), toMs: atMs + SEALING_MS };
+  return { fromMs: isBackup ? atMs : horizonOf(contents, atMs), toMs: atMs };
 }
 
 /** The time of the oldest snapshot that the moments from the cutoff on need. */

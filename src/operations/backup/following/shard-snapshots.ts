@@ -1,6 +1,5 @@
 /** Takes the snapshots of single shards that a follower's stream continues. Each master has one at a time at most. */
 import { formatAddress } from '../../../client/address.js';
-import { rangesOf } from '../../../client/cluster-nodes.js';
 import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
 import { idOf } from '../format/names.js';
@@ -9,6 +8,7 @@ import type { Manifest, Origin, Position } from '../format/types.js';
 import { originOf } from '../ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot, storeWhole } from '../taking/snapshot-source.js';
+import { slotsOf } from '../taking/source-identity.js';
 import type { AccessLog } from './access-log.js';
 import type { FollowerContext } from './context.js';
 
@@ -88,11 +88,16 @@ export class ShardSnapshots {
     const atMs = machine.clock.nowMs();
     const access = this.access.current;
     const id = idOf(atMs, machine.random.hex(8));
-    const ownedSlots = isNode(master)
-      ? rangesOf(master.myself).map(({ first, last }): [number, number] => [first, last])
-      : undefined;
-    const file = { ownedSlots, ...(await storeWhole(place, id, snapshot)) };
-    const manifest = { id, atMs, isWhole: !isNode(master), files: [file], origin: job.origin, access };
+    const file = { ownedSlots: slotsOf(master) ?? undefined, ...(await storeWhole(place, id, snapshot)) };
+    const manifest = {
+      id,
+      atMs,
+      isWhole: !isNode(master),
+      files: [file],
+      origin: job.origin,
+      access,
+      identity: snapshot.identity,
+    };
     await writeManifest(place, archive, manifest);
     this.tried.clear();
     notes.tell({ event: 'snapshot', server: snapshot.server, id, sizeBytes: file.sizeBytes });

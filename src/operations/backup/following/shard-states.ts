@@ -1,6 +1,7 @@
 /** Turns the states of the masters into those of a checkpoint. Pure. */
 import { formatAddress } from '../../../client/address.js';
-import type { ShardState } from '../format/types.js';
+import { parseHistories } from '../../../replication/dataset/histories.js';
+import type { ShardState, SlotRanges } from '../format/types.js';
 import { isNode, type NodeState, type ServerState } from '../taking/server-state.js';
 import {
   assignedSlots,
@@ -13,16 +14,19 @@ import {
 
 /**
  * @param again the masters' states from a second look, which began after the first one had ended; null if there was none
+ * @param silent the slots whose masters do not answer
  * @returns null if slots move, and `again` is missing or does not show their targets
  */
 export function shardStates(
   masters: readonly ServerState[],
   again: readonly ServerState[] | null,
+  silent: SlotRanges = [],
 ): ShardState[] | null {
   const nodes = masters.filter(isNode);
   if (nodes.length === 0)
     return masters.map((master) => ({ ...positionOf(master), slots: null, arriving: null }));
   const [owners, assigned, settled] = [ownersOf(nodes), assignedSlots(nodes), nodes.map(settledSlots)];
+  for (const [first, last] of silent) assigned.fill(0, first, last + 1);
   const later = nodes.map(({ replid }) => again?.filter(isNode).find((node) => node.replid === replid));
   const targets = new Map<number, number>();
   let laterOwners: Int16Array | null = null;
@@ -50,6 +54,8 @@ export function shardStates(
   });
 }
 
-function positionOf({ replid, offset, address }: ServerState) {
-  return { replid, offset, master: formatAddress(address) };
+function positionOf({ replid, offset, address, info }: ServerState) {
+  const writesEnd = parseHistories(info.get('dataset_writes_end') ?? '').at(0);
+  const acknowledged = writesEnd?.replid === replid ? writesEnd.end - 1 : undefined;
+  return { replid, offset, master: formatAddress(address), acknowledged };
 }

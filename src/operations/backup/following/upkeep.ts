@@ -96,7 +96,7 @@ export async function deleteExpired(
   const whole = found.manifests.filter(({ id, files }) =>
     files.every(({ name }) => present.has(snapshotName(id, name))),
   );
-  const expired = expiredOf({ manifests: whole, summaries: found.summaries }, retention);
+  const expired = expiredOf({ ...found, manifests: whole }, retention);
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);
   await removeAll(holds.expired);

@@ -12,6 +12,7 @@ import {
   INDEXES,
   MANIFEST_NAME,
   manifestName,
+  NOTES,
   SEGMENT_NAME,
   SEGMENTS,
   snapshotName,
@@ -154,7 +155,8 @@ export async function readCatalog(place: Place): Promise<Catalog> {
   const manifests = await readAll(await list(SNAPSHOTS, MANIFEST_NAME), (name) =>
     readManifest(place, archive, name),
   );
-  return { ...identity, manifests, summaries, indexCount: indexes.length, problems };
+  const notes = await place.list(NOTES);
+  return { ...identity, manifests, summaries, notes, indexCount: indexes.length, problems };
 }
 
 /**

@@ -7,6 +7,8 @@ import type { Fork, Manifest, MasterPosition, Position, StreamRange, Summary } f
 export interface Contents {
   readonly manifests: readonly Manifest[];
   readonly summaries: readonly Summary[];
+  /** The names of the notes; see notes.ts. */
+  readonly notes?: readonly string[];
 }
 
 /** A snapshot that a stream can continue. */
@@ -43,15 +45,29 @@ export class Histories {
 
   /**
    * The position without the writes that a failover has lost. A master that restarts from an old file forks too, but
-   * the writes before its restart stay restorable, because they are the reason for a backup.
+   * the writes before its restart stay restorable, because they are the reason for a backup. So do acknowledged writes.
    */
   surviving(position: MasterPosition): Position {
     const successor = this.forks.findLast(({ parent }) => parent === position.replid);
     const isLost = successor !== undefined && successor.master !== position.master;
     return {
       replid: position.replid,
-      offset: Math.min(position.offset, isLost ? successor.offset : Infinity),
+      offset: Math.min(
+        position.offset,
+        isLost ? Math.max(successor.offset, position.acknowledged ?? 0) : Infinity,
+      ),
     };
+  }
+
+  /** The histories from which one has forked, newest first, each with the offset after its last shared byte. */
+  ancestorsOf(replid: string): { replid: string; end: number }[] {
+    const ancestors: { replid: string; end: number }[] = [];
+    for (let id = replid; ancestors.length < this.forks.length;) {
+      const fork = this.forks.find((each) => each.replid === id);
+      if (fork === undefined) break;
+      ancestors.push({ replid: (id = fork.parent), end: fork.offset + 1 });
+    }
+    return ancestors;
   }
 
   /** The snapshots from which the stream leads to a position without a hole, oldest first. */

@@ -1,4 +1,5 @@
 /** Finds the snapshots and the pieces of the stream that make the data of a moment. */
+import type { DatasetLabel } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
 import type { Place } from '../place.js';
@@ -9,7 +10,7 @@ import { SEGMENT_NAME, SEGMENTS } from './names.js';
 import { readPiece, readSegment, type Segment, type StoredPiece } from './segments.js';
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import { momentAtOrBefore, restorableSpans, timelineOf, type Gap } from './timeline.js';
-import type { SlotRanges, Summary } from './types.js';
+import type { Silence, SlotRanges, Summary } from './types.js';
 
 /** A dataset: load the snapshot, apply the steps as a replica would, and take the keys of the slots. */
 export interface PlanPart {
@@ -31,6 +32,9 @@ export interface RestorePlan {
   readonly parts: readonly PlanPart[];
   /** The id of the users and settings of the moment, if the source was a group. */
   readonly access?: string;
+  /** The dataset and the branch of the moment, if the source was a group. */
+  readonly label: DatasetLabel | null;
+  readonly silent?: Silence;
 }
 
 /**
@@ -55,7 +59,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   const backup = catalog.manifests.find((manifest) => manifest.isWhole && manifest.atMs === atMs);
   if (backup !== undefined) {
     const parts = snapshotsOf(backup).map((snapshot) => ({ snapshot, steps: [], slots: null, lostBytes: 0 }));
-    return { atMs, gap, parts, access: backup.access?.id };
+    return { atMs, gap, parts, access: backup.access?.id, label: backup.identity?.label ?? null };
   }
 
   const histories = new Histories(catalog);
@@ -111,7 +115,14 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
       throw segments.lack(`the stream of history ${position.replid} after offset ${reached}`);
     parts.push({ snapshot, steps, slots, lostBytes });
   }
-  return { atMs, gap, parts, access: before.access };
+  return {
+    atMs,
+    gap,
+    parts,
+    access: before.access,
+    label: span?.identity?.label ?? null,
+    silent: before.silent,
+  };
 }
 
 /** The checked bytes of the stream after a part's snapshot. @throws BackupError */

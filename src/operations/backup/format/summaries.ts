@@ -54,13 +54,14 @@ export function distinctForks(forks: readonly Fork[]): Fork[] {
   return [...first.values()];
 }
 
-function spanOf({ period, atMs, shards }: Checkpoint): Span {
-  const ends = shards.map(({ replid, master, offset, arriving }) => ({
+function spanOf({ period, atMs, shards, identity, silent }: Checkpoint): Span {
+  const ends = shards.map(({ replid, master, offset, arriving, acknowledged }) => ({
     replid,
     master,
+    acknowledged,
     offset: arriving?.offset ?? offset,
   }));
-  return { period, fromMs: atMs, toMs: atMs, ends };
+  return { period, fromMs: atMs, toMs: atMs, ends, identity, firstIdentity: identity, silent };
 }
 
 /** @param areAdjacent nothing is missing between the spans. Otherwise only those that touch are joined. */
@@ -70,7 +71,7 @@ function joinSpans(spans: readonly Span[], areAdjacent: boolean): Span[] {
   for (const span of spans) {
     const at = lastOf.get(span.period);
     if (at !== undefined && (areAdjacent || span.fromMs <= joined[at].toMs))
-      joined[at] = { ...span, fromMs: joined[at].fromMs };
+      joined[at] = { ...span, fromMs: joined[at].fromMs, firstIdentity: joined[at].firstIdentity };
     else lastOf.set(span.period, joined.push(span) - 1);
   }
   return joined;

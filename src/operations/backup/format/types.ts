@@ -6,6 +6,7 @@
  */
 import * as v from 'valibot';
 import { count, type Shaped } from '../../../base/platform/json-shapes.js';
+import { identityShape } from '../../../replication/dataset/identity.js';
 
 export const PLAIN_VERSION = 1;
 /** Only the documents of encrypted data have it, so a release without encryption can read all others. */
@@ -17,6 +18,9 @@ const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
 const pairs = v.array(v.strictTuple([count, count]));
 /** The public keys for which the stored bytes are encrypted. */
 const recipients = v.optional(texts);
+
+/** Releases before 0.7.0 wrote none; see recorded-identity.ts. */
+const identity = v.optional(identityShape);
 
 /** The first and the last slot of each range. */
 export type SlotRanges = Shaped<typeof pairs>;
@@ -58,7 +62,7 @@ const snapshotFile = v.object({
 export type Origin = Shaped<typeof origin>;
 const origin = v.object({
   ...source.entries,
-  /** Equal in the backups of one system. */
+  /** Equal in the backups of one deployment. */
   system: text,
   /** The retention with which the backup was taken. */
   keepMs: v.nullable(count),
@@ -67,6 +71,8 @@ const origin = v.object({
   addresses: texts,
   /** The replication ids, run ids and node ids of the masters. */
   ids: texts,
+  /** The operator has made this source the owner of the location. */
+  isTakeOver: v.optional(v.boolean()),
 });
 
 /** The users and settings of a group of `vedette serve`. Texts are bytes. `isFromFile`: no command has changed it. */
@@ -97,11 +103,18 @@ const manifest = v.object({
   /** Early releases wrote none. */
   origin: v.optional(origin),
   access: v.optional(access),
+  /** That of the data in the files. */
+  identity,
 });
 
 /** `master` is the address of the history's master. */
 export type MasterPosition = Shaped<typeof masterPosition>;
-const masterPosition = v.object({ ...position.entries, master: text });
+const masterPosition = v.object({
+  ...position.entries,
+  master: text,
+  /** In a group of `vedette serve`: the offset of its last acknowledged write. */
+  acknowledged: v.optional(count),
+});
 
 /** A history that shares the bytes up to `offset` with its parent. It was first seen at `atMs`. */
 export type Fork = Shaped<typeof fork>;
@@ -134,15 +147,22 @@ const shardState = v.object({
   arriving: v.nullable(v.object({ offset: count, slots: pairs })),
 });
 
+/** Slots whose masters do not answer. Their keys are those of the restore point `sinceMs`; null if the archive has none. */
+export type Silence = Shaped<typeof silence>;
+const silence = v.object({ slots: pairs, sinceMs: v.nullable(count) });
+
 /**
  * The state of all masters at a time, as they reported it. Checkpoints of one period follow each other closely, have the same
- * histories, and no byte is missing between them.
+ * histories and branch, and no byte is missing between them.
  */
 export type Checkpoint = Shaped<typeof checkpoint>;
 const checkpoint = v.object({
   atMs: count,
   period: text,
   shards: v.array(shardState),
+  /** Only the first checkpoint of a period has it, and the last one of the period in each segment. */
+  identity,
+  silent: v.optional(silence),
   /** The id of the {@link AccessRecord} of this time. */
   access: v.optional(v.pipe(text, v.regex(/^\w[\w.-]*$/))),
 });
@@ -173,7 +193,16 @@ const segment = v.object({ pieces: v.array(piece), checkpoints: v.array(checkpoi
 
 /** A part of a period. A restore to `toMs` needs the positions in `ends`. */
 export type Span = Shaped<typeof span>;
-const span = v.object({ period: text, fromMs: count, toMs: count, ends: v.array(masterPosition) });
+const span = v.object({
+  period: text,
+  fromMs: count,
+  toMs: count,
+  ends: v.array(masterPosition),
+  /** That at `toMs`, and that at the start of the period if the span has it. */
+  identity,
+  firstIdentity: identity,
+  silent: v.optional(silence),
+});
 
 /** The contents of the segments whose names are greater than `after`, up to `through`. An index stores one. */
 export type Summary = Shaped<typeof index>;

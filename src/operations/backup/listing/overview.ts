@@ -3,7 +3,7 @@ import { counted } from '../../monitoring/format.js';
 import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
-import { lostShardsOf, type LostShard } from '../format/lost-shards.js';
+import { sparedLosses, type Loss } from '../format/lineage.js';
 import {
   isMidRestore,
   readSnapshot,
@@ -11,9 +11,9 @@ import {
   systemOf,
   type StoredSnapshot,
 } from '../format/snapshots.js';
-import { joinRanges } from '../format/summaries.js';
+import { joinRanges, joinSummaries } from '../format/summaries.js';
 import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
-import type { Manifest, Mark, RestoreMark, SlotRanges } from '../format/types.js';
+import type { Manifest, Mark, RestoreMark, Silence, SlotRanges } from '../format/types.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
 import type { Place } from '../place.js';
 import { slotMask, walkPart } from '../restoring/dataset.js';
@@ -34,7 +34,9 @@ export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
   /** The starts and the ends of restores into the servers, as the stream has them. */
   readonly restores: readonly Restore[];
-  readonly lostShards: readonly LostShard[];
+  readonly losses: readonly Loss[];
+  /** The times in which shards did not answer, and the others were archived. */
+  readonly silences: readonly (Window & Silence)[];
   readonly snapshots: readonly StoredSnapshot[];
   readonly manifests: readonly Manifest[];
   readonly streamBytes: number;
@@ -62,12 +64,20 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
     ...timeline,
     marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
     restores: restores.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
-    lostShards: lostShardsOf(catalog),
+    losses: sparedLosses(catalog),
+    silences: silencesOf(catalog),
     snapshots,
     manifests,
     streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),
     problems,
   };
+}
+
+function silencesOf({ summaries }: Contents): (Window & Silence)[] {
+  const { spans = [] } = summaries.length === 0 ? {} : joinSummaries(summaries);
+  return spans.flatMap(({ fromMs, toMs, silent }) =>
+    silent === undefined ? [] : { fromMs, toMs, ...silent },
+  );
 }
 
 /** A restore sets its marker several times, and two followers may have seen it. The first start and the first end count. */

@@ -41,11 +41,14 @@ export async function abandonRestore(
           );
       }
       const isDiscarded = (mark: TargetMark): boolean =>
-        outcome === 'discard' && !mark.keepsKeys && !marks.some(({ id, isComplete }) => id === mark.id && isComplete);
+        outcome === 'discard' &&
+        !mark.keepsKeys &&
+        !marks.some(({ id, isComplete }) => id === mark.id && isComplete);
       const counts = await masters.each(async (master) => {
         let count = 0;
         for (const mark of master.marks.filter(isDiscarded)) count += await deleteKeys(master, mark);
-        if (master.marks.some(({ slots }) => slots !== null)) await unlinkAll(master, `${STAGING_PREFIX}*`, null);
+        if (master.marks.some(({ slots }) => slots !== null))
+          await unlinkAll(master, `${STAGING_PREFIX}*`, null);
         return count;
       });
       await markerLink?.call('DEL', MARKER_KEY);
@@ -53,7 +56,10 @@ export async function abandonRestore(
         if (master.marks.length > 0) await setMarks(master, []);
         await waitForReplicas(platform, master);
       });
-      return { targets: masters.all.map(({ link }) => link.name), deletedKeys: counts.reduce((a, b) => a + b) };
+      return {
+        targets: masters.all.map(({ link }) => link.name),
+        deletedKeys: counts.reduce((a, b) => a + b),
+      };
     }),
   );
 }

@@ -1,16 +1,16 @@
 /** A place of backups as the source of a restore. It gives the wanted moment exactly, or refuses. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { inParallel } from '../../../base/platform/in-parallel.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
-import type { SlotMask } from '../../../client/slot-owners.js';
-import { BackupError } from '../errors.js';
+import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
+import { hasCode } from '../errors.js';
 import { counted } from '../../monitoring/format.js';
 import { decodeAccess, findAccess } from '../format/access.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';
 import { Holds } from '../format/holds.js';
-import { lostShardsOf, type LostShard } from '../format/lost-shards.js';
+import { lossesOf, stagesOf } from '../format/lineage.js';
+import { writeNote } from '../format/notes.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
@@ -19,13 +19,14 @@ import { timelineOf } from '../format/timeline.js';
 import {
   emptyText,
   formatMoment,
-  sourceChanges,
   suddenlyEmpty,
   unownedSlotsText,
   unreachableUntilMs,
 } from '../listing/overview.js';
+import { formatSlots } from '../listing/datasets.js';
+import { isSameDeployment } from '../ownership.js';
 import type { Place } from '../place.js';
-import { slotMask, type Part, type Source } from './dataset.js';
+import { slotMask, type Dataset, type Part, type Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { ReplayedServer } from './replayed-server.js';
 
@@ -62,11 +63,6 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       for (const { error } of catalog.problems) warn(`${error.message} This restore point does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
         warn('A failover lost the last writes before this restore point. They are not restored.');
-      const change = sourceChanges(catalog).findLast(({ atMs }) => atMs <= plan.atMs);
-      if (change !== undefined)
-        warn(
-          `Since ${formatMoment(change.atMs)} the backups are from ${change.master}, and not from the earlier source.`,
-        );
       const empty = suddenlyEmpty(catalog.manifests).find(({ id }) =>
         plan.parts.some(({ snapshot, steps }) => snapshot.id === id && steps.length === 0),
       );
@@ -75,7 +71,7 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
           `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
         );
       const unowned = unownedSlotsText(plan.parts.map((part) => part.slots ?? part.snapshot.slots));
-      if (unowned !== null) warn(`This restore point ${unowned}.`);
+      if (unowned !== null && plan.silent === undefined) warn(`This restore point ${unowned}.`);
       const parts = needed.map((part) => partOf(platform, place, part, plan.atMs, warn));
       // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
@@ -86,8 +82,28 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         access === undefined
           ? undefined
           : async () => decodeAccess(place, await findAccess(place, catalog, access));
-      const lostShards = await lostShardsBefore(place, catalog, plan.atMs);
-      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, lostShards, readAccess };
+      const stages = stagesOf(catalog);
+      const losses = lossesOf(catalog, stages);
+      const isLast =
+        untilMs === null || [...losses, ...stages.slice(-1)].some(({ lastMs }) => lastMs === plan.atMs);
+      const settle: Dataset['settle'] = async ({ lastMs }, target) => {
+        if (!stages.slice(-1).some(({ last }) => isSameDeployment(target, last))) return;
+        await writeNote(place, 'restored', lastMs).catch((error: unknown) => {
+          if (!hasCode(error, 'PLACE')) throw error;
+          warn(`The location still lists these slots as lost: ${error.message}`);
+        });
+      };
+      return {
+        identity: catalog.archive,
+        timeMs: plan.atMs,
+        label: plan.label,
+        parts,
+        isMidRestore,
+        losses: losses.filter(({ isDeleted }) => !isDeleted),
+        settle,
+        silence: silenceOf(plan, slots, isLast),
+        readAccess,
+      };
     },
   };
 }
@@ -103,19 +119,22 @@ function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotMask): bo
   );
 }
 
-/** Slots may have moved since a shard's last snapshot, so they come from its last restore point if that can be planned. */
-async function lostShardsBefore(place: Place, catalog: Catalog, atMs: number): Promise<LostShard[]> {
-  const earlier = lostShardsOf(catalog).filter(({ lastMs }) => lastMs < atMs);
-  return await inParallel(earlier, 1, async (shard) => {
-    try {
-      const { parts } = await planRestore(place, catalog, shard.lastMs);
-      const own = parts.find(({ snapshot }) => snapshot.id === shard.snapshotId);
-      return { ...shard, slots: own?.slots ?? shard.slots };
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      return shard;
-    }
-  });
+function silenceOf(
+  { silent, parts }: RestorePlan,
+  wanted: SlotMask | undefined,
+  isLast: boolean,
+): Dataset['silence'] {
+  if (silent === undefined) return undefined;
+  const isSilent = slotMask(silent.slots).map((is, slot) => is & (wanted?.[slot] ?? 1));
+  if (!isSilent.includes(1)) return undefined;
+  const restored = slotMask(parts.flatMap(({ slots }) => slots ?? []));
+  const subject = `The slots ${formatSlots(rangesIn((slot) => isSilent[slot] === 1))} did not answer at this restore point`;
+  if (silent.sinceMs === null || isSilent.some((is, slot) => is > restored[slot]))
+    return { text: `${subject}, and it lacks their keys.`, isAcceptable: false };
+  return {
+    text: `${subject}, so their keys are those of ${formatMoment(silent.sinceMs)}.`,
+    isAcceptable: isLast,
+  };
 }
 
 async function catalogUntil(

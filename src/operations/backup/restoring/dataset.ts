@@ -10,7 +10,8 @@ import {
   type RawEntry,
 } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { isMarker } from '../format/restore-marker.js';
-import type { LostShard } from '../format/lost-shards.js';
+import type { Loss } from '../format/lineage.js';
+import type { DatasetIdentity, DatasetLabel } from '../../../replication/dataset/identity.js';
 import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
@@ -35,8 +36,14 @@ export interface Dataset {
   readonly parts: readonly Part[];
   /** True if it is known before a walk that the data were backed up during an incomplete restore. */
   readonly isMidRestore?: boolean;
-  /** The shards that came back without their data before this moment, oldest first. */
-  readonly lostShards?: readonly LostShard[];
+  /** The dataset and the branch of the data, if they are from a group. */
+  readonly label?: DatasetLabel | null;
+  /** The lost data that the location has at other moments, oldest first. */
+  readonly losses?: readonly Loss[];
+  /** Notes in the location that a loss is restored, if the target is the deployment that is backed up there. */
+  readonly settle?: (loss: Loss, target: DatasetIdentity) => Promise<void>;
+  /** Says which of the wanted slots were not archived up to this moment. `isAcceptable`: it is the latest that there is of them. */
+  readonly silence?: { readonly text: string; readonly isAcceptable: boolean };
   /** Reads the users and settings of a group. @throws BackupError */
   readonly readAccess?: () => Promise<Access>;
 }

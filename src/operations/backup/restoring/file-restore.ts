@@ -19,7 +19,7 @@ import { versionOf } from '../../../engine/persistence/rdb/conversion.js';
 import { asChecked, Contents, walk } from './dataset.js';
 import { RestoreError, unfit } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
-import { checkDataset, warnOfLostShards } from './target-checks.js';
+import { checkDataset } from './target-checks.js';
 
 /** @throws RestoreError */
 export async function restoreToFile(
@@ -34,7 +34,6 @@ export async function restoreToFile(
   if (!request.replaces && status !== null)
     throw new RestoreError('NOT_EMPTY', `${path} exists. Add --replace to overwrite it.`);
   const dataset = await request.source.open(request.untilMs, request.slots);
-  if (request.untilMs === null) warnOfLostShards(dataset.lostShards ?? [], observer);
   // The file keeps expired keys. The server that loads it decides by its own clock.
   const selection = { pattern: request.pattern, slots: request.slots, nowMs: -Infinity };
   const versions = new Set<number>([DEFAULT_RDB_VERSION]);

@@ -10,6 +10,7 @@ import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { versionOf, type Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import type { Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
+import { withinLimit } from './long-arguments.js';
 import type { TargetLink } from './target-link.js';
 import type { Masters } from './masters.js';
 
@@ -26,6 +27,20 @@ export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
     type === ValueTypeCode.String &&
     (stringBytes <= LONGEST_PLAIN_BYTES ||
       (stringBytes > LONGEST_STRING_PAYLOAD_BYTES && stringBytes <= LONGEST_STRING_BYTES))
+  );
+}
+
+/** The length of the argument that has the value of an entry, unless it is converted. */
+export function sentBytesOf(entry: RawEntry): number {
+  return isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES;
+}
+
+/** Whether a string must be sent by {@link withinLimit}, because APPEND stops at the same limit as an argument. */
+export function isLongString(entry: RawEntry, maxWordBytes: number): boolean {
+  return (
+    entry.type === ValueTypeCode.String &&
+    entry.stringBytes <= LONGEST_STRING_BYTES &&
+    sentBytesOf(entry) > maxWordBytes
   );
 }
 
@@ -98,6 +113,7 @@ export class KeyEncoder {
     outputs: readonly CommandOutput[],
     slotMap: Pick<Masters, 'isCluster' | 'indexBySlot'>,
     protected readonly conversion: Conversion,
+    protected readonly maxWordBytes = Infinity,
   ) {
     this.pipelines = outputs.map((output) => new Pipeline(output));
     this.isCluster = slotMap.isCluster;
@@ -114,7 +130,8 @@ export class KeyEncoder {
 
   protected send(pipeline: Pipeline, slot: number, entry: RawEntry): void {
     const { key, expiresAtMs } = entry;
-    if (isSentPlain(entry)) {
+    if (isLongString(entry, this.maxWordBytes)) this.sendLongString(pipeline, entry);
+    else if (isSentPlain(entry)) {
       const value = this.stringOf(entry);
       const expires = expiresAtMs !== -1;
       if (!expires && value.length <= LONGEST_PLAIN_BYTES) return pipeline.addPair(slot, key, value);
@@ -140,12 +157,26 @@ export class KeyEncoder {
     return input.range(this.value, true);
   }
 
+  protected sendLongString({ link }: Pipeline, entry: RawEntry, ...options: string[]): void {
+    const { keyText, expiresAtMs } = entry;
+    const { bytes, start, end } = this.stringOf(entry);
+    const expiry = expiresAtMs === -1 ? [] : ['PXAT', String(expiresAtMs)];
+    link.send(
+      withinLimit(
+        ['SET', keyText, bytes.latin1Slice(start, end), ...options, ...expiry],
+        keyText,
+        this.maxWordBytes,
+      ),
+    );
+  }
+
   private sendConverted(pipeline: Pipeline, entry: RawEntry): void {
     this.conversion.convert(entry, {
       onPayload: (payload) => restore(pipeline, entry, this.value.set(payload, 0, payload.length)),
       onCommands: (commands) => {
         pipeline.begin(2, 'UNLINK', entry.key);
-        for (const words of commands) pipeline.link.send(words);
+        for (const words of commands)
+          pipeline.link.send(withinLimit(words, entry.keyText, this.maxWordBytes));
         if (entry.expiresAtMs !== -1) pipeline.begin(3, 'PEXPIREAT', entry.key).integer(entry.expiresAtMs);
       },
     });
@@ -157,11 +188,13 @@ export class KeySender extends KeyEncoder implements Visitor {
     private readonly masters: Masters,
     conversion: Conversion,
     private readonly onProgress: () => void,
+    maxWordBytes?: number,
   ) {
     super(
       masters.all.map(({ link }) => link),
       masters,
       conversion,
+      maxWordBytes,
     );
   }
 

@@ -9,7 +9,15 @@ import type { WireReply } from '../../../base/resp/reply-reader.js';
 import type { Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
-import { isSentPlain, KeySender, payloadOf, type CommandOutput, type Pipeline } from './key-sender.js';
+import {
+  isLongString,
+  isSentPlain,
+  KeySender,
+  payloadOf,
+  type CommandOutput,
+  type Pipeline,
+} from './key-sender.js';
+import { withinLimit } from './long-arguments.js';
 import type { Masters } from './masters.js';
 import { textOf } from './target-link.js';
 
@@ -29,8 +37,9 @@ export class MissingKeySender extends KeySender {
     conversion: Conversion,
     private readonly skipped: BytesSet,
     onProgress: () => void,
+    maxWordBytes: number,
   ) {
-    super(masters, conversion, onProgress);
+    super(masters, conversion, onProgress, maxWordBytes);
     for (const { link } of masters.all) {
       const renames = new Set<number>();
       this.renames.set(link, renames);
@@ -42,6 +51,8 @@ export class MissingKeySender extends KeySender {
     const { key, expiresAtMs } = entry;
     if (this.skipped.size > 0 && this.skipped.has(entry.keyText)) {
       this.keptKeys++;
+    } else if (isLongString(entry, this.maxWordBytes)) {
+      this.sendLongString(pipeline, entry, 'NX');
     } else if (isSentPlain(entry)) {
       const { bytes, start, end } = this.stringOf(entry);
       const output = pipeline.begin(expiresAtMs === -1 ? 4 : 6, 'SET', key);
@@ -58,7 +69,7 @@ export class MissingKeySender extends KeySender {
     const { link } = pipeline;
     const onCommands = (commands: Iterable<readonly string[]>): void => {
       link.send(['UNLINK', staging]);
-      for (const words of commands) link.send(words);
+      for (const words of commands) link.send(withinLimit(words, staging, this.maxWordBytes));
       if (entry.expiresAtMs !== -1) link.send(['PEXPIREAT', staging, String(entry.expiresAtMs)]);
       this.renames.get(link)?.add(link.commandCount);
       link.send(['RENAMENX', staging, entry.keyText]);

@@ -13,6 +13,7 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
+import { identityOf } from '../taking/source-identity.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { AccessRestore, wantedAccess } from './access-restore.js';
 import { Attempts, closing } from './attempts.js';
@@ -33,9 +34,8 @@ import {
   countLibraries,
   infoNumber,
   isFull,
-  maxPayloadBytesOf,
+  sizeLimitsOf,
   refuseEvictions,
-  warnOfLostShards,
   scanKeys,
   Needs,
 } from './target-checks.js';
@@ -82,19 +82,20 @@ export class ServerRestore {
 
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
     const { request, observer } = this;
-    const [marker, versions, maxPayloadBytes, first] = await closing(
+    const [marker, versions, limits, first] = await closing(
       await Masters.open(finder, this.target),
       async (masters) =>
         [
           (await readMarker(masters)) ||
-            (marksOf(masters).find(({ pattern, slots }) => pattern === request.pattern && slots === null)?.content ?? ''),
+            (marksOf(masters).find(({ pattern, slots }) => pattern === request.pattern && slots === null)
+              ?.content ??
+              ''),
           await acceptedVersions(masters),
-          await maxPayloadBytesOf(masters),
+          await sizeLimitsOf(masters),
           await this.presentData(masters),
         ] as const,
     );
     const dataset = await this.openDataset(marker);
-    if (request.untilMs === null) warnOfLostShards(dataset.lostShards ?? [], observer);
     const access = await wantedAccess(dataset, request, observer);
     this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
     const ownText = this.markerOf(dataset) + this.patternSuffix;
@@ -104,7 +105,14 @@ export class ServerRestore {
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
     const isCluster = finder.description.kind === 'cluster';
-    const checked = new Needs(versions, isCluster, this.selection.nowMs, undefined, maxPayloadBytes);
+    const checked = new Needs(
+      versions,
+      isCluster,
+      this.selection.nowMs,
+      undefined,
+      limits.payloadBytes,
+      limits.wordBytes,
+    );
     const add = checked.add.bind(checked);
     await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
@@ -123,6 +131,7 @@ export class ServerRestore {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
         content: ownText,
+        branch: request.pattern === null ? this.platform.random.hex(40) : undefined,
         pattern: request.pattern,
         slots: null,
         keepsKeys: false,
@@ -134,7 +143,7 @@ export class ServerRestore {
           masters,
           async (opened) => {
             if (!guard.isComplete) {
-              await this.begin(opened, guard, text, checked.contents);
+              await this.begin(opened, guard, dataset, text, checked.contents);
               await this.write(opened, dataset, checked, { text, stays });
             }
             await guard.end(opened);
@@ -142,9 +151,13 @@ export class ServerRestore {
             if (!stays) await this.access?.writeOwnLogin(opened.all[0]);
           },
           async (error) => {
-            if (this.hasWritten && !guard.isComplete && isFault(error)) this.isMarked = await this.markAgain(finder, text);
+            if (this.hasWritten && !guard.isComplete && isFault(error))
+              this.isMarked = await this.markAgain(finder, text);
           },
         );
+      const restored = dataset.losses?.find(({ lastMs }) => lastMs === dataset.timeMs);
+      if (restored !== undefined && request.pattern === null && !request.isDryRun)
+        await dataset.settle?.(restored, identityOf(await finder.read()));
       if (stays)
         observer.onWarning(
           `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or end it with \`vedette restore --serve-incomplete\`.`,
@@ -244,14 +257,22 @@ export class ServerRestore {
   }
 
   /** A restore that is refused before its first write leaves the target serving. */
-  private async begin(masters: Masters, guard: TargetGuard, marker: string, contents: Contents): Promise<void> {
+  private async begin(
+    masters: Masters,
+    guard: TargetGuard,
+    dataset: Dataset,
+    marker: string,
+    contents: Contents,
+  ): Promise<void> {
     const { replaces } = this.request;
     await masters.each(checkWritable);
     try {
       await guard.begin(masters, replaces ? null : (served) => this.expectEmpty(served));
+      await startBranch(masters, guard.branch, dataset);
       await this.prepare(masters, marker, contents);
     } catch (error) {
-      if (!this.hasWritten && error instanceof RestoreError && error.code !== 'UNAVAILABLE') await guard.undo();
+      if (!this.hasWritten && error instanceof RestoreError && error.code !== 'UNAVAILABLE')
+        await guard.undo();
       throw error;
     }
   }
@@ -259,12 +280,17 @@ export class ServerRestore {
   private async write(
     masters: Masters,
     dataset: Dataset,
-    { contents, conversion, lifetimes }: Needs,
+    { contents, conversion, lifetimes, maxWordBytes }: Needs,
     { text: marker, stays }: Marker,
   ): Promise<void> {
     const markerLink = masters.linkOf(MARKER_KEY);
     const sent = new Contents();
-    const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
+    const sender = new KeySender(
+      masters,
+      conversion,
+      () => this.observer.onProgress(sent, contents),
+      maxWordBytes,
+    );
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
     await masters.expectNoFailover();
@@ -334,6 +360,13 @@ export class ServerRestore {
     );
     this.hasWritten = true;
   }
+}
+
+/** Tells a group that its data are being replaced, so that its later backups do not pass for successors of the earlier ones. */
+async function startBranch({ all }: Masters, branch: string | undefined, { label }: Dataset): Promise<void> {
+  if (branch === undefined) return;
+  const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
+  await all.find(({ info }) => info.has('dataset_id'))?.link.call('DATASET', 'RESTORE', branch, ...origin);
 }
 
 function isFault(error: unknown): error is RestoreError | BackupError {

@@ -8,12 +8,13 @@ import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
-import { counted } from '../../monitoring/format.js';
 import { formatMoment } from '../listing/overview.js';
 import { findMasters } from '../taking/masters.js';
+import { identityOf } from '../taking/source-identity.js';
 import { Attempts, closing } from './attempts.js';
-import { asChecked, Contents, slotMask, walk, type Dataset, type Selection } from './dataset.js';
+import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { unfit } from './errors.js';
+import { hasAll, lossToRepair, lostSlots } from './lost-data.js';
 import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import { MissingKeySender, STAGING_PREFIX } from './missing-key-sender.js';
 import { waitForReplicas } from './replica-wait.js';
@@ -27,11 +28,10 @@ import {
   checkWritable,
   countLibraries,
   keyBytesAt,
-  maxPayloadBytesOf,
+  sizeLimitsOf,
   Needs,
   refuseEvictions,
   scanKeys,
-  warnOfLostShards,
 } from './target-checks.js';
 import { TargetGuard } from './target-guard.js';
 import { textOf, type TargetLink } from './target-link.js';
@@ -80,7 +80,8 @@ export class SlotRestore {
     const { request, observer, selection } = this;
     const needs = await closing(await Masters.open(finder, this.target), async (masters) => {
       const versions = await acceptedVersions(masters);
-      return new Needs(versions, true, selection.nowMs, undefined, await maxPayloadBytesOf(masters));
+      const { payloadBytes, wordBytes } = await sizeLimitsOf(masters);
+      return new Needs(versions, true, selection.nowMs, undefined, payloadBytes, wordBytes);
     });
     const dataset = await this.openDataset();
     const { contents } = needs;
@@ -116,6 +117,7 @@ export class SlotRestore {
           await guard.end(opened);
           await opened.expectNoFailover();
         });
+      if (!request.isDryRun) await this.settle(finder, dataset);
       return {
         timeMs: dataset.timeMs,
         contents,
@@ -127,37 +129,22 @@ export class SlotRestore {
     });
   }
 
-  /** A running backup goes on after a shard was emptied, so the latest restore point may lack the very keys that are wanted. */
   private async openDataset(): Promise<Dataset> {
-    const { slots, observer } = this;
     const { source, untilMs } = this.request;
-    const latest = await source.open(untilMs, slots);
-    if (untilMs !== null) return latest;
-    const shards = (latest.lostShards ?? []).map((shard) => ({ shard, mask: slotMask(shard.slots) }));
-    const overlapping = shards.filter(({ mask }) =>
-      slots.some((isWanted, slot) => isWanted === 1 && mask[slot] === 1),
+    const latest = await source.open(untilMs, this.slots);
+    const loss = untilMs === null ? lossToRepair(latest, this.slots) : undefined;
+    if (loss === undefined) return latest;
+    this.observer.onWarning(
+      `The shard of these slots came back without its data. Using its last restore point, ${formatMoment(loss.lastMs)}; --until chooses another.`,
     );
-    const countKeys = async (dataset: Dataset): Promise<number> =>
-      (await walk(dataset, { ...this.selection, pattern: null }, { onEntry: () => undefined })).keys;
-    let latestKeys: number | null = null;
-    for (const { shard, mask } of overlapping.toReversed()) {
-      // The slots of intact shards must not go back in time unasked.
-      if (slots.some((isWanted, slot) => isWanted > mask[slot])) continue;
-      latestKeys ??= await countKeys(latest);
-      const earlier = await source.open(shard.lastMs, slots);
-      const earlierKeys = await countKeys(earlier);
-      if (earlierKeys <= 2 * latestKeys) continue;
-      observer.onWarning(
-        `The shard of these slots came back without its data. Its last restore point is ${formatMoment(shard.lastMs)}, with ` +
-          `${counted(earlierKeys, 'key')}, and the latest one has ${latestKeys}. Using the former; --until chooses another.`,
-      );
-      return earlier;
-    }
-    warnOfLostShards(
-      overlapping.map(({ shard }) => shard),
-      observer,
-    );
-    return latest;
+    return await source.open(loss.lastMs, this.slots);
+  }
+
+  /** Afterwards a restore of these slots takes the latest restore point again. */
+  private async settle(finder: MasterFinder, { losses = [], timeMs, settle }: Dataset): Promise<void> {
+    const loss = losses.find((each) => each.lastMs === timeMs && hasAll(this.slots, lostSlots(each)));
+    if (loss !== undefined && this.request.pattern === null)
+      await settle?.(loss, identityOf(await finder.read()));
   }
 
   private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
@@ -223,7 +210,13 @@ export class SlotRestore {
     await masters.each((master) => this.prepare(master, contents));
     const sent = new Contents();
     const onProgress = (): void => this.observer.onProgress(sent, contents);
-    const sender = new MissingKeySender(masters, conversion, overlap.largeKeys, onProgress);
+    const sender = new MissingKeySender(
+      masters,
+      conversion,
+      overlap.largeKeys,
+      onProgress,
+      needs.maxWordBytes,
+    );
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
     await masters.expectNoFailover();

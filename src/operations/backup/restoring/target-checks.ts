@@ -5,20 +5,19 @@ import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { counted, formatBytes } from '../../monitoring/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
-import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
+import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../../data/rdb/format.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Words } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
-import { describeLost, lossTimesOf, type LostShard } from '../format/lost-shards.js';
-import { formatMoment } from '../listing/overview.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
-import { Contents, slotMask, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
+import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { RestoreError, unfit } from './errors.js';
-import { isSentPlain, payloadOf } from './key-sender.js';
+import { isLongString, payloadOf, sentBytesOf } from './key-sender.js';
+import { checkLosses } from './lost-data.js';
 import { MemoryNeed } from './memory-need.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
 import { SOME_KEY, unusedKey } from './target-rights.js';
@@ -66,6 +65,13 @@ class Lifetimes {
   }
 }
 
+interface SizeLimits {
+  /** A longer argument is sent in pieces. */
+  readonly wordBytes: number;
+  /** A collection with a longer payload is sent as commands. */
+  readonly payloadBytes: number;
+}
+
 /** What a dataset needs of its target. */
 export class Needs {
   readonly contents = new Contents();
@@ -74,7 +80,9 @@ export class Needs {
   readonly samples = new Map<string, { readonly key: string; readonly payload: string }>();
   /** An example of each command, by its name. */
   readonly commands = new Map<string, Words>();
+  /** The longest argument that can be sent in pieces, and the longest one that cannot. */
   longestWordBytes = 0;
+  longestPayloadBytes = 0;
   /** The longest string that is sent in pieces. A server limits its length like that of an argument. */
   maxJoinedBytes = 0;
   readonly lifetimes: Lifetimes;
@@ -87,6 +95,7 @@ export class Needs {
     nowMs: number,
     targetName?: string,
     maxPayloadBytes?: number,
+    readonly maxWordBytes = Infinity,
   ) {
     this.lifetimes = new Lifetimes(nowMs);
     this.conversion = new Conversion(versions, unfit, targetName, maxPayloadBytes);
@@ -95,9 +104,13 @@ export class Needs {
   add(entry: RawEntry): void {
     const { conversion, samples } = this;
     this.memory.add(this.isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry);
+    if (isLongString(entry, this.maxWordBytes)) {
+      this.lifetimes.add(entry.expiresAtMs);
+      return this.addWord(entry.stringBytes);
+    }
     if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
     this.lifetimes.add(entry.expiresAtMs);
-    this.addWord(isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES);
+    this.longestPayloadBytes = Math.max(this.longestPayloadBytes, sentBytesOf(entry));
     if (!isForeign(entry.type)) return;
     const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;
     if (samples.has(type)) return;
@@ -111,6 +124,7 @@ export class Needs {
 
   private addWord(bytes: number): void {
     if (bytes > this.longestWordBytes) this.longestWordBytes = bytes;
+    if (bytes > this.maxWordBytes) this.addCommand('EVAL', 'return', '1', SOME_KEY);
   }
 
   private addConverted(entry: RawEntry): void {
@@ -146,12 +160,20 @@ export async function checkDataset(
   onEntry: Visitor['onEntry'],
   contents = new Contents(),
 ): Promise<Contents> {
+  const { silence } = dataset;
+  if (silence?.isAcceptable === false && request.allowsIncomplete !== true)
+    throw new RestoreError(
+      'SOURCE',
+      `${silence.text} Choose another point in time or other --slots, or add --allow-incomplete to restore it anyway.`,
+    );
+  if (silence !== undefined) observer.onWarning(silence.text);
   await walk(
     dataset,
     selection,
     { onEntry, afterChunk: () => observer.onProgress(contents, null) },
     contents,
   );
+  checkLosses(request, observer, dataset, contents);
   if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
   if (!contents.hasMarker || request.allowsIncomplete === true) return contents;
   throw new RestoreError(
@@ -165,7 +187,7 @@ export async function checkDataset(
 /** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
 export async function checkMaster(
   master: Master,
-  { contents, samples, longestWordBytes, maxJoinedBytes }: Needs,
+  { contents, samples, longestWordBytes, longestPayloadBytes, maxJoinedBytes, maxWordBytes }: Needs,
 ): Promise<void> {
   const { link, slot } = master;
   if (slot === -1) return;
@@ -183,7 +205,9 @@ export async function checkMaster(
     if (reply.type === 'error')
       unfit(`the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`);
   }
-  if (longestWordBytes > LEAST_BULK_LIMIT_BYTES) await checkLength(link, longestWordBytes);
+  const longestBytes = Math.max(longestWordBytes, longestPayloadBytes);
+  if (longestBytes > LEAST_BULK_LIMIT_BYTES)
+    await checkLength(link, longestBytes, maxWordBytes === Infinity ? longestBytes : longestPayloadBytes);
   if (
     maxJoinedBytes > 0 &&
     maxJoinedBytes > ((await settingOf(link, 'proto-max-bulk-len')) || LONGEST_STRING_BYTES)
@@ -206,16 +230,16 @@ export async function checkWritable({ link, slot }: Master): Promise<void> {
   if (key !== null) await link.call('DEL', key);
 }
 
-/** The longest payload that all masters accept, as far as they tell. A larger collection is sent in pieces. */
-export async function maxPayloadBytesOf(masters: Masters): Promise<number> {
-  const limits = await masters.each(async ({ link }) =>
-    Math.min(
-      (await settingOf(link, 'proto-max-bulk-len')) || Infinity,
-      // The input buffer also holds the commands that follow.
-      (await settingOf(link, 'client-query-buffer-limit')) / 2 || Infinity,
-    ),
-  );
-  return limits.reduce((a, b) => Math.min(a, b));
+/** As far as the masters tell. */
+export async function sizeLimitsOf(masters: Masters): Promise<SizeLimits> {
+  const lowest = async (name: string): Promise<number> =>
+    (await masters.each(({ link }) => settingOf(link, name))).reduce(
+      (a, b) => Math.min(a, b || Infinity),
+      Infinity,
+    );
+  const wordBytes = await lowest('proto-max-bulk-len');
+  // The input buffer also holds the commands that follow.
+  return { wordBytes, payloadBytes: Math.min(wordBytes, (await lowest('client-query-buffer-limit')) / 2) };
 }
 
 /** 0 if the server does not tell. */
@@ -223,25 +247,14 @@ async function settingOf(link: TargetLink, name: string): Promise<number> {
   return Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
 }
 
-export function warnOfLostShards(shards: readonly LostShard[], observer: RestoreObserver): void {
-  for (const lastMs of lossTimesOf(shards)) {
-    const lost = shards.filter((shard) => shard.lastMs === lastMs);
-    const slots = lost.flatMap((shard) => shard.slots).sort(([a], [b]) => a - b);
-    const ranges = slots.map(([first, last]) => `${first}-${last}`).join(',');
-    const selection = slotMask(slots).includes(0) ? `--slots ${ranges || 'RANGES'} ` : '';
-    const owner = lost.length === 1 ? 'its' : 'their';
-    observer.onWarning(
-      `The history of ${describeLost(lost)} ended at ${formatMoment(lastMs)}, so this restore point may lack ${owner} keys. ` +
-        `To restore them, use ${selection}--until ${formatMoment(lastMs)}.`,
-    );
-  }
-}
-
-async function checkLength(link: TargetLink, bytes: number): Promise<void> {
+/** @param unsplitBytes the longest argument that cannot be sent in pieces */
+async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number): Promise<void> {
   const refuse = (reason: string) => unfit(`the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
   for (const name of ['proto-max-bulk-len', 'client-query-buffer-limit']) {
     const limitBytes = await settingOf(link, name);
-    if (limitBytes > 0 && limitBytes < bytes) refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
+    const neededBytes = name === 'proto-max-bulk-len' ? unsplitBytes : bytes;
+    if (limitBytes > 0 && limitBytes < neededBytes)
+      refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
     if (limitBytes > 0) continue;
     // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
     await link

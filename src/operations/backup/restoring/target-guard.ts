@@ -28,15 +28,22 @@ export class TargetGuard {
 
   constructor(
     private readonly platform: Platform,
-    private readonly mark: TargetMark,
+    private mark: TargetMark,
   ) {}
+
+  get branch(): string | undefined {
+    return this.mark.branch;
+  }
 
   /** Checks the user's rights, and finds out whether an earlier run has got to its last step. @throws RestoreError */
   async check(masters: Masters): Promise<void> {
     await masters.each(hasGuard);
-    this.isComplete = marksOf(masters).some(
-      (mark) => mark.isComplete && mark.content === this.mark.content && covers(this.mark, mark),
+    const earlier = marksOf(masters).filter(
+      (mark) => mark.content === this.mark.content && covers(mark, this.mark),
     );
+    this.isComplete = earlier.some(({ isComplete }) => isComplete);
+    // A repetition continues its branch, so the location keeps no backup of the interrupted one.
+    if (this.branch !== undefined) this.mark = { ...this.mark, branch: earlier.at(0)?.branch ?? this.branch };
   }
 
   /**
@@ -48,10 +55,15 @@ export class TargetGuard {
   async begin(masters: Masters, expectEmpty: ((served: Master[]) => Promise<void>) | null): Promise<void> {
     const { mark } = this;
     const isReplaced = (other: TargetMark): boolean => covers(mark, other);
-    if (this.hasBegun && marksOf(masters).some((other) => other.id !== mark.id && covers(other, mark) && isReplaced(other)))
+    if (
+      this.hasBegun &&
+      marksOf(masters).some((other) => other.id !== mark.id && covers(other, mark) && isReplaced(other))
+    )
       throw new RestoreError('REFUSED', 'another restore of these keys has begun');
     const guarded = (await masters.each(async (master) => ((await hasGuard(master)) ? [master] : []))).flat();
-    const served = guarded.filter(({ marks }) => !marks.some((other) => covers(other, mark) && !other.isComplete));
+    const served = guarded.filter(
+      ({ marks }) => !marks.some((other) => covers(other, mark) && !other.isComplete),
+    );
     // The mark is set only on an empty server, so a kill leaves none on data that a repetition would then overwrite.
     const needsEmpty = (master: Master): boolean =>
       expectEmpty !== null && isWholeDataset(mark) && served.includes(master);
@@ -59,7 +71,11 @@ export class TargetGuard {
     this.before = new Map(guarded.map((master) => [master, master.marks]));
     await masters.each(async (master) => {
       if (!guarded.includes(master)) return;
-      await setMarks(master, [...master.marks.filter((other) => !isReplaced(other)), mark], needsEmpty(master));
+      await setMarks(
+        master,
+        [...master.marks.filter((other) => !isReplaced(other)), mark],
+        needsEmpty(master),
+      );
       this.isActive = true;
     });
     this.hasBegun = true;
@@ -79,7 +95,10 @@ export class TargetGuard {
     const change = (next: (own: TargetMark) => TargetMark[]) =>
       masters.each(async (master) => {
         if (!master.marks.some(isOwn)) return;
-        await setMarks(master, master.marks.flatMap((mark) => (isOwn(mark) ? next(mark) : mark)));
+        await setMarks(
+          master,
+          master.marks.flatMap((mark) => (isOwn(mark) ? next(mark) : mark)),
+        );
         await waitForReplicas(this.platform, master);
       });
     this.isComplete = true;
@@ -94,7 +113,11 @@ export function marksOf({ all }: Masters): TargetMark[] {
 }
 
 /** @param needsEmpty the master must have no keys @throws RestoreError */
-export async function setMarks(master: Master, marks: readonly TargetMark[], needsEmpty = false): Promise<void> {
+export async function setMarks(
+  master: Master,
+  marks: readonly TargetMark[],
+  needsEmpty = false,
+): Promise<void> {
   const texts = [master.marks, marks].map(formatMarks);
   await master.link.call(...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : []));
   master.marks = marks;

@@ -34,6 +34,8 @@ export interface Masters {
   readonly machineName: string;
   /** In a cluster also masters without slots. @throws BackupError if a master with data is missing */
   read(): Promise<ServerState[]>;
+  /** As {@link read}, but in a cluster one master with slots is enough. */
+  readAnswering(): Promise<ServerState[]>;
   close(): void;
 }
 
@@ -49,12 +51,20 @@ export async function findMasters(
   const { mode, seeds } = source;
   const name = mode === 'sentinel' ? (source.name ?? (await onlyName(platform, source))) : null;
   const common = { description: { kind: mode, name }, servers, seeds, machineName };
-  if (name !== null) return { ...common, ...groupMaster(servers, source, name) };
-  const finder =
+  if (name !== null) {
+    const group = groupMaster(servers, source, name);
+    return { ...common, ...group, readAnswering: group.read };
+  }
+  const finder: { read(needsAll: boolean): Promise<ServerState[]> } =
     mode === 'server'
       ? new NamedServer(servers, platform.clock, seeds[0])
       : new ClusterMasters(servers, seeds, source.slots);
-  return { ...common, read: () => finder.read(), close: () => servers.close() };
+  return {
+    ...common,
+    read: () => finder.read(true),
+    readAnswering: () => finder.read(false),
+    close: () => servers.close(),
+  };
 }
 
 /** A named replica stands for its master. */
@@ -155,9 +165,9 @@ class ClusterMasters {
     private readonly neededSlots?: SlotMask,
   ) {}
 
-  async read(): Promise<NodeState[]> {
+  async read(needsAll: boolean): Promise<NodeState[]> {
     if (this.views.length > 0) {
-      const [masters] = await answersOf([this.readMasters()]);
+      const [masters] = await answersOf([this.readMasters(needsAll)]);
       if (masters !== undefined) return masters;
     }
     const known = this.addressesOf(() => true);
@@ -171,10 +181,10 @@ class ClusterMasters {
     if (isFirst && stranger !== undefined)
       throw sourceError(stranger.address, `it is not in the cluster of ${formatAddress(serving[0].address)}`);
     this.views = views.length > 0 ? views : await Promise.all(attempts);
-    return await this.readMasters();
+    return await this.readMasters(needsAll);
   }
 
-  private async readMasters(): Promise<NodeState[]> {
+  private async readMasters(needsAll: boolean): Promise<NodeState[]> {
     const addresses = this.addressesOf(
       ({ flags, slots }) =>
         flags.has('master') && (slots.length > 0 || !(flags.has('fail') || flags.has('fail?'))),
@@ -185,7 +195,7 @@ class ClusterMasters {
       ({ isMaster }) => isMaster,
     );
     const slot = this.missingSlot(masters);
-    if (slot !== null) {
+    if (slot !== null && (needsAll || masters.every(({ myself }) => myself.slots.length === 0))) {
       await Promise.all(attempts);
       throw new BackupError('SOURCE', `No master answers for slot ${slot}.`);
     }

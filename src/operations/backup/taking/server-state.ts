@@ -24,7 +24,7 @@ export interface NodeState extends ServerState {
   readonly nodes: readonly NodeView[];
 }
 
-const INFO = ['INFO', 'server', 'replication', REVISION_SECTION];
+const INFO = ['INFO', 'server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
 
 /** @throws BackupError */
 export async function readServer(servers: Servers, address: HostAndPort): Promise<ServerState> {

@@ -2,6 +2,8 @@
 import { formatAddress } from '../../../client/address.js';
 import { infoFields, keyCountIn, type InfoFields } from '../../../client/info.js';
 import { delay } from '../../../base/platform/delay.js';
+import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
+import { labelInInfo, positionInStream } from '../../../replication/dataset/info-fields.js';
 import { writeSnapshot } from '../format/snapshots.js';
 import type { SnapshotFile } from '../format/types.js';
 import type { Place } from '../place.js';
@@ -10,6 +12,7 @@ import { answersOf } from './masters.js';
 import { currentReplica } from './replica-choice.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
+import { identityOf } from './source-identity.js';
 import { withoutSessions } from './without-sessions.js';
 
 const SAVE_POLL_MS = 200;
@@ -21,6 +24,7 @@ export interface ShardSnapshot extends Download {
   /** Unknown if the server does not answer meanwhile. */
   readonly keys: number | undefined;
   readonly expectedBytes: number;
+  readonly identity: DatasetIdentity;
 }
 
 /**
@@ -40,7 +44,7 @@ export async function beginShardSnapshot(
   const source = (await currentReplica(servers, master, isUsable)) ?? master;
   const { address } = source;
   const readInfo = async (): Promise<InfoFields> =>
-    infoFields((await servers.call(address, ['INFO', 'memory', 'persistence', 'keyspace']))[0]);
+    infoFields((await servers.call(address, ['INFO', 'memory', 'persistence', 'keyspace', 'dataset']))[0]);
   tried.add(formatAddress(address));
   for (let earlier = 0; ; earlier++) {
     const download = await beginDownload(servers, source, signal);
@@ -50,7 +54,21 @@ export async function beginShardSnapshot(
     if (!isOther && (replid !== master.replid || offset >= master.offset)) {
       const info = (await answersOf([readInfo()])).at(0);
       const expectedBytes = Number(info?.get('used_memory') ?? 0);
-      return { ...download, server: formatAddress(address), keys: info && keyCountIn(info), expectedBytes };
+      const keys = info && keyCountIn(info);
+      const before = identityOf([master]);
+      const shards = before.shards.map((shard) => ({
+        ...positionInStream(shard, replid, offset),
+        keyCount: keys,
+      }));
+      // A restore may have begun since the master was read. Its data must not pass for those that it replaces.
+      const { label } = joinShards([before, { label: labelInInfo(info ?? new Map()), shards: [] }]);
+      return {
+        ...download,
+        server: formatAddress(address),
+        keys,
+        expectedBytes,
+        identity: { label, shards },
+      };
     }
     download.close();
     if (isOther) throw sourceError(address, 'its history changed before the snapshot began');

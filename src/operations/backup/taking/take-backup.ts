@@ -4,6 +4,8 @@ import { keySlot, SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js
 import { ReplyError } from '../../../client/reply.js';
 import { RESTORING } from '../../../instance/migration/restore-marks.js';
 import { RdbError } from '../../../data/rdb/errors.js';
+import { isSameGroup } from '../../../replication/dataset/comparison.js';
+import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { hasCode, PlaceFull } from '../errors.js';
 import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
 import { encodeAccess } from '../format/access.js';
@@ -15,12 +17,13 @@ import { MARKER_KEY } from '../format/restore-marker.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
 import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
-import { claimPlace, originOf, type Claimant } from '../ownership.js';
+import { claimPlace, foreignPlace, originOf, type Claimant } from '../ownership.js';
 import { readWhole, type Place } from '../place.js';
 import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
 import { answersOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
+import { identityOf } from './source-identity.js';
 import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../../client/slot-owners.js';
 import { beginShardSnapshot, storeWhole, type ShardSnapshot } from './snapshot-source.js';
 
@@ -47,11 +50,12 @@ export interface TakenBackup {
  * @throws BackupError; the place then has no part of this backup, as far as it can be reached
  */
 export async function takeBackup(
-  { machine, masters, place }: Claimant,
+  claimant: Claimant,
   keepMs: number | null,
   listener: BackupListener,
   signal: AbortSignal,
 ): Promise<TakenBackup> {
+  const { machine, masters, place, takesOver } = claimant;
   const warn = (error: unknown): null => {
     if (!hasCode(error, 'PLACE')) throw error;
     listener.onWarning(error.message);
@@ -67,7 +71,7 @@ export async function takeBackup(
     indexCount: 0,
     problems: [],
   };
-  const { system, warning } = await claimPlace({ machine, masters, place }, catalog, false, signal);
+  const { system, identity: claimed, warning } = await claimPlace(claimant, catalog, false, signal);
   if (warning !== null) listener.onWarning(warning);
   const clock = archiveClock(machine.clock, catalog);
   const { timers, random } = machine;
@@ -88,13 +92,19 @@ export async function takeBackup(
     const attempt = new Attempt({ clock, timers, random }, masters, place, listener, tried);
     try {
       const states = await masters.read();
+      if (isSameGroup(identityOf(states), claimed) === false)
+        throw foreignPlace(place, 'the source has become another dataset during the backup');
       refuseOlderData(catalog, states);
       const member = states.find(accessRevisionOf);
       const found = member && (await readGroupAccess(masters.servers, place.hash, member.address));
       if (typeof found === 'string') listener.onWarning(`${NOT_BACKED_UP}: ${found}`);
       const { manifest: taken, servers } = await attempt.run(states, signal);
       const access = typeof found === 'object' ? await encodeAccess(place, taken.id, found) : undefined;
-      const manifest = { ...taken, access, origin: originOf(masters, states, system, keepMs) };
+      const manifest = {
+        ...taken,
+        access,
+        origin: { ...originOf(masters, states, system, keepMs), isTakeOver: takesOver },
+      };
       await writeManifest(place, identity.archive, manifest);
       await expectFiles(place, manifest);
       const manifests = [...catalog.manifests, manifest];
@@ -136,6 +146,7 @@ class Attempt {
   private readonly id: string;
   private readonly files: SnapshotFile[] = [];
   private readonly servers: string[] = [];
+  private readonly identities: DatasetIdentity[] = [];
   /** The slots that a snapshot has whole. */
   private readonly taken: SlotMask = new Uint8Array(SLOT_COUNT);
   private readonly abort = new AbortController();
@@ -170,7 +181,11 @@ class Attempt {
       files.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
       const isMidRestore = wasMidRestore || (await this.hasMarker(shards));
       const marked = isMidRestore ? files.map((file) => ({ ...file, isMidRestore })) : files;
-      return { manifest: { id, atMs: this.atMs, isWhole: true, files: marked }, servers: this.servers };
+      const identity = joinShards(this.identities);
+      return {
+        manifest: { id, atMs: this.atMs, isWhole: true, files: marked, identity },
+        servers: this.servers,
+      };
     } catch (error) {
       stop();
       await Promise.allSettled(copies);
@@ -194,7 +209,9 @@ class Attempt {
       this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
     ]);
     const expiry = replies.at(0)?.[0];
-    return expiry instanceof ReplyError ? expiry.code === RESTORING : typeof expiry === 'number' && expiry !== -2;
+    return expiry instanceof ReplyError
+      ? expiry.code === RESTORING
+      : typeof expiry === 'number' && expiry !== -2;
   }
 
   private async copyServer(master: ServerState): Promise<void> {
@@ -277,6 +294,7 @@ class Attempt {
     const snapshot = await beginShardSnapshot(this.masters.servers, master, this.tried, this.abort.signal);
     this.atMs = this.machine.clock.nowMs();
     this.servers.push(snapshot.server);
+    this.identities.push(snapshot.identity);
     return { ...snapshot, bytes: this.counted(snapshot) };
   }
 

@@ -71,7 +71,8 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
     return replicasToWrite(master) > 0 && !info.has('durable_state')
       ? { ...TOO_FEW_REPLICAS, title: 'A master has too few replicas for min-replicas-to-write' }
       : TOO_FEW_REPLICAS;
-  if (info.get('restore_scope') === '') return because('its restore is incomplete', 'A master has incomplete data');
+  if (info.get('restore_scope') === '')
+    return because('its restore is incomplete', 'A master has incomplete data');
   const write = answer?.write ?? null;
   if (write !== null && !['QUEUED', 'MIGRATING', 'RESTORING', 'WITHHELD'].includes(write.code))
     return write.code === 'OOM'

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { parseSlots } from '../../../../src/apps/vedette/backup/slot-ranges.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
-import { lostShardsOf } from '../../../../src/operations/backup/format/lost-shards.js';
+import { sparedLosses } from '../../../../src/operations/backup/format/lineage.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { ownerOf } from '../../../simulator/run/slot-move.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
@@ -145,7 +145,7 @@ test('single backups keep it too, until the slots have their keys again', async 
     await backups.pass(2000);
     await backups.backUp(cluster, 0);
     const catalog = await readCatalog(place);
-    return [catalog.manifests.length, lostShardsOf(catalog).length];
+    return [catalog.manifests.length, sparedLosses(catalog).length];
   };
   await backUp();
   await loseFirstShard();

@@ -1,0 +1,43 @@
+/** The part of a checkpoint that stands for shards whose masters do not answer: their last archived states. Pure. */
+import { assignedSlots, NO_OWNER, ownersOf, rangesIn, unownedSlot } from '../../../client/slot-owners.js';
+import type { ShardPosition } from '../../../replication/dataset/identity.js';
+import type { Histories } from '../format/histories.js';
+import type { ShardState, Silence, SlotRanges, Summary } from '../format/types.js';
+import { slotMask } from '../restoring/dataset.js';
+import { isNode, type ServerState } from '../taking/server-state.js';
+
+export interface SilentShards extends Silence {
+  readonly shards: readonly ShardState[];
+  readonly positions: readonly ShardPosition[];
+}
+
+/** The slots of a cluster whose masters are not among these. */
+export function silentSlots(masters: readonly ServerState[]): SlotRanges {
+  const nodes = masters.filter(isNode);
+  if (nodes.length === 0 || unownedSlot(nodes) === null) return [];
+  const [owners, assigned] = [ownersOf(nodes), assignedSlots(nodes)];
+  return rangesIn((slot) => assigned[slot] === 1 && owners[slot] === NO_OWNER);
+}
+
+/** @param summaries only the last span counts, because an older one may be of another dataset */
+export function lastArchived(
+  slots: SlotRanges,
+  summaries: readonly Summary[],
+  histories: Histories,
+): SilentShards {
+  const span = summaries.flatMap(({ spans }) => spans).findLast(({ identity }) => identity !== undefined);
+  const wanted = slotMask(slots);
+  const found = (span?.identity?.shards ?? []).flatMap((position) => {
+    const end = span?.ends.find(({ replid }) => replid === position.histories.at(0)?.replid);
+    const had = slotMask(position.slots ?? []);
+    const own = rangesIn((slot) => wanted[slot] === 1 && had[slot] === 1);
+    if (end === undefined || own.length === 0 || histories.basesOf(end).length === 0) return [];
+    return { shard: { ...end, slots: own, arriving: null }, position: { ...position, slots: own } };
+  });
+  return {
+    slots,
+    sinceMs: found.length === 0 ? null : (span?.silent?.sinceMs ?? span?.toMs ?? null),
+    shards: found.map(({ shard }) => shard),
+    positions: found.map(({ position }) => position),
+  };
+}

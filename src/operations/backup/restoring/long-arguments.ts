@@ -1,0 +1,22 @@
+/** Sends a command with an argument above `proto-max-bulk-len` as a script, which gets the argument in pieces and joins them. Pure. */
+import type { Words } from '../taking/servers.js';
+
+/** Each word of the command is its number of pieces, and then these. */
+const JOINING_SCRIPT =
+  'local words, at = {}, 1 ' +
+  'while at <= #ARGV do ' +
+  "local last = at + tonumber(ARGV[at]) words[#words + 1] = table.concat(ARGV, '', at + 1, last) at = last + 1 " +
+  'end return redis.call(unpack(words))';
+
+/** @param key the key that the command writes */
+export function withinLimit(words: Words, key: string, maxWordBytes: number): Words {
+  if (words.every(({ length }) => length <= maxWordBytes)) return words;
+  const pieces = words.flatMap((word) => {
+    const count = Math.ceil(word.length / maxWordBytes);
+    const own = Array.from({ length: count }, (_, at) =>
+      word.slice(at * maxWordBytes, (at + 1) * maxWordBytes),
+    );
+    return [String(count), ...own];
+  });
+  return ['EVAL', JOINING_SCRIPT, '1', key, ...pieces];
+}

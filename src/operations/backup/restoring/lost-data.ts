@@ -1,0 +1,62 @@
+/** Keeps a restore from taking the successor of lost data for those data. Pure. */
+import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
+import { overlap, type Loss } from '../format/lineage.js';
+import { describeLost, lossWarning, optionsFor } from '../listing/datasets.js';
+import { formatMoment } from '../listing/overview.js';
+import { slotMask, type Contents, type Dataset } from './dataset.js';
+import { RestoreError } from './errors.js';
+import type { RestoreObserver, RestoreRequest } from './request.js';
+
+/** @throws RestoreError if the restore would bring nothing while the location has lost data */
+export function checkLosses(
+  { untilMs, slots }: RestoreRequest,
+  observer: RestoreObserver,
+  dataset: Dataset,
+  { keys }: Contents,
+): void {
+  const timeMs = dataset.timeMs ?? Infinity;
+  const all = lossesIn(dataset, slots);
+  if (all.some(({ lastMs }) => lastMs === timeMs)) return;
+  const earlier = all.filter(({ lastMs }) => lastMs < timeMs);
+  const last = earlier.findLast(({ isSettled }) => !isSettled) ?? earlier.at(-1);
+  if (keys === 0 && last !== undefined)
+    throw new RestoreError(
+      'SOURCE',
+      `the restore point ${formatMoment(timeMs)} has no keys to restore, but the location has the backup of ` +
+        `${describeLost(last)}, whose history has ended. To restore that, use ${optionsFor(last)}.`,
+    );
+  // The servers of a stock source show no history after each restart, so only the last of those is named.
+  const open = earlier.filter((loss) => !loss.isSettled && (loss.relation !== 'unknown' || loss === last));
+  if (untilMs === null) for (const loss of open) observer.onWarning(lossWarning(loss));
+}
+
+/**
+ * The loss that a restore of these slots repairs, unless it is told a time. Archiving goes on after a shard was emptied, so the
+ * latest restore point lacks the very keys that are wanted.
+ * @throws RestoreError if it is unknown whether the shard has lost its data
+ */
+export function lossToRepair(latest: Dataset, wanted: SlotMask): Loss | undefined {
+  // The slots of intact shards must not go back in time unasked.
+  const loss = lossesIn(latest, wanted).findLast(
+    (each) => !each.isSettled && hasAll(lostSlots(each), wanted),
+  );
+  if (loss?.relation !== 'unknown') return loss;
+  throw new RestoreError(
+    'SOURCE',
+    `nothing shows whether these slots have kept their keys after ${formatMoment(loss.lastMs)}. Choose --until ` +
+      `${formatMoment(loss.lastMs)} if they were lost then, or --until ${formatMoment(latest.timeMs ?? 0)} for the latest restore point.`,
+  );
+}
+
+export function hasAll(slots: SlotMask, wanted: SlotMask): boolean {
+  return wanted.every((isWanted, slot) => isWanted <= slots[slot]);
+}
+
+export function lostSlots({ shards }: Loss): SlotMask {
+  return slotMask(shards.flatMap(({ slots }) => slots ?? []));
+}
+
+function lossesIn({ losses = [] }: Dataset, wanted: SlotMask | undefined): Loss[] {
+  const ranges = wanted === undefined ? null : rangesIn((slot) => wanted[slot] === 1);
+  return losses.filter(({ slots }) => overlap(slots, ranges));
+}
