@@ -88,7 +88,7 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     const isNeeded = ({ through, ranges, spans }: Summary): boolean =>
       (idIn(through)?.atMs ?? Infinity) >= sinceMs ||
       isSpared(spans.at(0)?.fromMs ?? idIn(through)?.atMs ?? 0, idIn(through)?.atMs) ||
-      isSpared((idIn(through)?.atMs ?? 0) - SEALING_MS, idIn(through)?.atMs) ||
+      lost.some(({ toMs }) => Math.abs((idIn(through)?.atMs ?? 0) - toMs) <= SEALING_MS) ||
       ranges.some(({ replid, to }) => continuesKept(replid, to, 0)) ||
       spans.some(({ ends, toMs }) => ends.some(({ replid, offset }) => continuesKept(replid, offset, toMs)));
     return contents.summaries.filter((summary) => !isNeeded(summary));

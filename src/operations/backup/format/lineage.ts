@@ -138,14 +138,17 @@ function continues(later: Stage, stage: Stage): boolean {
 function compareShard(next: DatasetIdentity, { label }: DatasetIdentity, shard: ShardPosition): Comparison {
   const heirs = next.shards.filter(({ slots }) => overlap(slots, shard.slots));
   const comparison = compareDatasets(next, { label, shards: [shard] });
-  return comparison.relation === 'unknown' && heirs.length > 0
-    ? compareDatasets({ ...next, shards: heirs }, { label, shards: [shard] })
-    : comparison;
+  if (comparison.relation !== 'unknown' || heirs.length === 0) return comparison;
+  const branch = next.label?.branch;
+  if (branch?.cause === 'accept-loss' && branch.id !== label?.branch.id)
+    return { relation: 'lacks-writes', reason: '`accept-loss` has given it a new history' };
+  return compareDatasets({ ...next, shards: heirs }, { label, shards: [shard] });
 }
 
 /** For the question whether the same shards have gone on, whichever slots they have. */
 export function withoutSlots({ label, shards }: DatasetIdentity): DatasetIdentity {
-  return { label, shards: shards.map((shard) => ({ ...shard, slots: [] })) };
+  const withData = shards.filter(({ slots, keyCount }) => slots?.length !== 0 || keyCount !== 0);
+  return { label, shards: withData.map((shard) => ({ ...shard, slots: [], keyCount: undefined })) };
 }
 
 export function overlap(first: SlotRanges | null, second: SlotRanges | null): boolean {

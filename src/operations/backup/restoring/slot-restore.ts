@@ -135,7 +135,7 @@ export class SlotRestore {
     const loss = untilMs === null ? lossToRepair(latest, this.slots) : undefined;
     if (loss === undefined) return latest;
     this.observer.onWarning(
-      `The shard of these slots came back without its data. Using its last restore point, ${formatMoment(loss.lastMs)}; --until chooses another.`,
+      `The shard of these slots has lost data. Using its last restore point before that, ${formatMoment(loss.lastMs)}; --until chooses another.`,
     );
     return await source.open(loss.lastMs, this.slots);
   }

@@ -1,7 +1,9 @@
 /** Single backups and followers of simulated servers: whose place it is, and what does not end them. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PlaceFull } from '../../../../src/operations/backup/errors.js';
+import { deleteLost } from '../../../../src/operations/backup/following/deletion.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
+import { sparedLosses } from '../../../../src/operations/backup/format/lineage.js';
 import { timelineOf } from '../../../../src/operations/backup/format/timeline.js';
 import { keysOf } from '../../../../src/operations/backup/listing/overview.js';
 import { MemoryPlace } from '../../../support/memory-place.js';
@@ -64,16 +66,34 @@ describe('a place', () => {
     expect(backups.warnings).toEqual([expect.stringContaining('NoncurrentVersionExpiration')]);
   });
 
-  it('takes a server that has restarted, tells that it is empty, and keeps its last keys', async () => {
+  it('takes a server that has restarted empty, and keeps its last keys until the operator deletes them', async () => {
     const source = start('a');
     await backUp(source);
     world.kill('a');
     world.restart('a');
     expect(await backUp(source, null)).toEqual([1, 0]);
-    expect(backups.warnings).toEqual([expect.stringContaining('is empty')]);
+    expect(backups.warnings).toEqual([
+      expect.stringContaining('does not continue'),
+      expect.stringContaining('is empty'),
+    ]);
     expect(await backUp(source)).toEqual([1, 0]);
     world.call('a', 'MSET', 'new', '1', 'data', '2');
-    expect(await backUp(source)).toEqual([2]);
+    expect(await backUp(source)).toEqual([1, 2]);
+    const [{ lastMs }] = sparedLosses(await readCatalog(place));
+    await expect(deleteLost(place, lastMs + 1, backups.machine.clock.nowMs())).rejects.toThrow('No history');
+    expect(await deleteLost(place, lastMs, backups.machine.clock.nowMs())).toMatchObject({ isGone: true });
+    expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([2]);
+  });
+
+  it('lets the backups of one run expire, although its master has a new replication id each time', async () => {
+    const source = start('a');
+    const replids = new Set<string | undefined>();
+    for (let count = 0; count < 3; count++) {
+      world.call('a', 'DEBUG', 'CHANGE-REPL-ID');
+      expect(await backUp(source)).toEqual([1]);
+      replids.add((await readCatalog(place)).manifests[0].files[0].position?.replid);
+    }
+    expect([replids.size, backups.warnings]).toEqual([3, []]);
   });
 
   it.each(['GET', 'DEL'])(
@@ -102,15 +122,12 @@ describe('a place', () => {
     world.kill('a');
     await backUp(second);
     expect(await backUp(second)).toEqual([1, 1, 2]);
-    expect(backups.warnings).toEqual([
-      expect.stringContaining('nothing shows that this is the same deployment'),
-    ]);
+    expect(backups.warnings).toEqual([expect.stringContaining('does not continue the backups')]);
     await backups.pass(20_000);
     expect(await backUp(second)).toEqual([1, 2]);
 
     world.restart('a');
-    await backUp(first, 20_000);
-    await expect(backUp(second)).rejects.toMatchObject({ code: 'FOREIGN' });
+    await expect(backUp(first)).rejects.toMatchObject({ code: 'FOREIGN' });
   });
 
   it('refuses a second server that it cannot compare, once the first one has been backed up again', async () => {

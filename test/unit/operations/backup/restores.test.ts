@@ -108,6 +108,8 @@ describe('a restore whose keys another client deletes', () => {
     return backups.restore(server, {}, () => {
       if (++calls > 1) return;
       world.advance(50);
+      // Only a client that passes the guard can do this to a server of Vedette.
+      world.call('master', 'MIGRATION', 'RESTORE');
       world.call('master', ...command);
     });
   }
@@ -287,7 +289,9 @@ it('a restore names the last restore point before its source came back empty, an
   await backups.pass(5000);
   await backups.backUp(server, 1000);
   await backups.restore(server, { isDryRun: true });
-  const [, until] = /^The history of the source ended .* --until (\S+)\.$/.exec(backups.warnings.at(-1)!)!;
+  const [, until] = /^The history of the source .4 keys. ended .* --until (\S+)\.$/.exec(
+    backups.warnings.at(-1)!,
+  )!;
   await backups.restore(server, { untilMs: Date.parse(until) });
   expect(world.call('master', 'MGET', 'a', 'b', 'c')).toEqual(['1', '2', null]);
 });

@@ -108,6 +108,45 @@ test.each([undefined, FIRST_HALF])(
   },
 );
 
+test.each([undefined, FIRST_HALF])(
+  'an element above proto-max-bulk-len arrives in pieces, with the slots %s',
+  async (ranges) => {
+    const script =
+      "local text = string.rep('xy', 600000) redis.call('SET', KEYS[1], text, 'EX', 900) redis.call('HSET', KEYS[2], 'a', text, '', '')";
+    world.call('m1', 'EVAL', script, 2, '{b}text', '{b}hash');
+    const digests = () => world.call('m1', 'DEBUG', 'DIGEST-VALUE', '{b}text', '{b}hash');
+    const before = digests();
+    await backups.backUp(cluster);
+    world.call('m1', 'CONFIG', 'SET', 'proto-max-bulk-len', '1mb');
+    world.call('m1', 'FLUSHALL');
+    await backups.restore(cluster, { slots: ranges === undefined ? undefined : parseSlots(ranges) });
+    expect([digests(), world.call('m1', 'DBSIZE')]).toEqual([before, 2]);
+  },
+);
+
+test('a follower that starts while a shard is down archives the others', async () => {
+  fill();
+  let follower = backups.follow(cluster);
+  await follower.untilCurrent();
+  await follower.stop();
+  world.kill('m1');
+  follower = backups.follow(cluster);
+  await backups.pass(6000);
+  world.call('m2', 'SET', '{a}1', 'during');
+  await backups.pass(1000);
+  const untilMs = backups.machine.clock.nowMs();
+  await backups.pass(1000);
+  world.call('m2', 'SET', '{a}1', 'later');
+  await backups.pass(1000);
+  await follower.stop();
+  expect(await backups.stringsAt(null)).toMatchObject({ '{a}1': 'later', '{b}1': 'old' });
+  expect((await restore('8192-16383', { untilMs, replaces: true })).contents.keys).toBe(1);
+  expect(world.call('m2', 'GET', '{a}1')).toBe('during');
+  world.restart('m1');
+  await backups.pass(6000);
+  await expect(backups.restore(cluster, { untilMs })).rejects.toThrow('The slots 0-8191 did not answer');
+});
+
 test('a whole restore deletes nothing if a shard has become unwritable during the check', async () => {
   fill();
   await backups.backUp(cluster);
@@ -139,7 +178,7 @@ test('a follower keeps the last restore point of a lost shard, and a restore of 
   expect(valuesAt('m3')).toEqual(['old', 'old', 'old', 'old']);
 });
 
-test('single backups keep it too, until the slots have their keys again', async () => {
+test('single backups keep it too, and a restore asks for the time if nothing shows that the keys were lost', async () => {
   fill();
   const backUp = async (): Promise<number[]> => {
     await backups.pass(2000);
@@ -151,12 +190,15 @@ test('single backups keep it too, until the slots have their keys again', async 
   await loseFirstShard();
   await backUp();
   expect(await backUp()).toEqual([2, 1]);
-  await restore(FIRST_HALF);
+  const [{ lastMs }] = sparedLosses(await readCatalog(place));
+  await expect(restore(FIRST_HALF)).rejects.toThrow(`--until ${new Date(lastMs).toISOString()}`);
+  await restore(FIRST_HALF, { untilMs: lastMs });
   expect(valuesAt('m3')).toEqual(['new', 'old', 'old', 'old']);
-  expect(await backUp()).toEqual([1, 0]);
+  expect(await backUp()).toEqual([2, 1]);
+  expect((await restore(FIRST_HALF)).timeMs).toBeGreaterThan(lastMs);
 });
 
-test('a restore names all shards that were lost together, in one warning', async () => {
+test('a restore of the empty successor of a cluster is refused, and names the last restore point before the loss', async () => {
   const lostPlace = new MemoryPlace();
   const lost = ClusterWorld.of(5, 0, DIRECTIVES);
   const archive = new SimulatedBackups(lost.virtualWorld, lostPlace);
@@ -166,14 +208,13 @@ test('a restore names all shards that were lost together, in one warning', async
     lost.names.reduce((sum, name) => sum + Number(lost.call(name, 'DBSIZE')), 0);
   for (const key of keys) lost.call(ownerOf(lost, keySlot(key))!, 'SET', key, 'old');
   await archive.backUp(source);
-  for (const name of lost.names) lost.call(name, 'FLUSHALL');
-  for (const name of lost.names) lost.call(name, 'DEBUG', 'CHANGE-REPL-ID');
-  await archive.pass(2000);
+  for (const name of lost.names) lost.kill(name);
+  for (const name of lost.names) lost.restart(name);
+  await archive.pass(6000);
   await archive.backUp(source);
-  await archive.restore(source, { isDryRun: true });
-  const warnings = archive.warnings.filter((text) => text.startsWith('The history of'));
-  expect(warnings).toEqual([expect.stringMatching(/^The history of 5 shards .* use --until \S+$/)]);
-  await archive.restore(source, { untilMs: Date.parse(/(\S+)\.$/.exec(warnings[0])![1]) });
+  const refusal = await archive.restore(source).then(String, String);
+  expect(refusal).toMatch(/has no keys to restore, .* the source \(40 keys\)/);
+  await archive.restore(source, { untilMs: Date.parse(/(\S+)\.$/.exec(refusal)![1]) });
   expect(countKeys()).toBe(keys.length);
 });
 
