@@ -55,6 +55,8 @@ export class Masters {
         const master: Master = { address, link, slot: masters.indexBySlot.indexOf(index), info, marks: [] };
         masters.all.push(master);
         for (const [name, value] of await link.info()) info.set(name, value);
+        // A group that waits for its data serves only a restore.
+        if (info.get('dataset_withheld') === '1') await link.call('DATASET', 'ADMIT');
         if (info.has('restore_incomplete'))
           master.marks = parseMarks(textOf(await link.call(...RESTORE_COMMAND))) ?? [];
       }

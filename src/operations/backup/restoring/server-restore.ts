@@ -363,10 +363,12 @@ export class ServerRestore {
 }
 
 /** Tells a group that its data are being replaced, so that its later backups do not pass for successors of the earlier ones. */
-async function startBranch({ all }: Masters, branch: string | undefined, { label }: Dataset): Promise<void> {
+async function startBranch(masters: Masters, branch: string | undefined, { label }: Dataset): Promise<void> {
   if (branch === undefined) return;
   const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
-  await all.find(({ info }) => info.has('dataset_id'))?.link.call('DATASET', 'RESTORE', branch, ...origin);
+  await masters.each(async ({ link, info }) => {
+    if (info.has('dataset_id')) await link.call('DATASET', 'RESTORE', branch, ...origin);
+  });
 }
 
 function isFault(error: unknown): error is RestoreError | BackupError {

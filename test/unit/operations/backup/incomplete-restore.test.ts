@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { parseSlots } from '../../../../src/apps/vedette/backup/slot-ranges.js';
 import { abandonRestore } from '../../../../src/operations/backup/restoring/abandoned-restore.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
+import { Servers } from '../../../../src/operations/backup/taking/servers.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
 import { MemoryPlace } from '../../../support/memory-place.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
@@ -62,10 +63,10 @@ describe('a server with an interrupted restore', () => {
   });
 
   it('refuses a transaction that was queued before', async () => {
-    world.call('master', 'MULTI');
-    world.call('master', 'INCR', 'cart:1');
+    const client = new Servers(backups.machine, {}, 1000);
+    await backups.finish(client.call(target.seeds[0], ['MULTI'], ['INCR', 'cart:1']));
     await interrupt({ pattern: 'cart:*' });
-    expect(isRefused('master', 'EXEC')).toBe(true);
+    await expect(backups.finish(client.call(target.seeds[0], ['EXEC']))).rejects.toThrow('RESTORING');
   });
 
   it('of a pattern refuses only its keys, and --discard deletes only these', async () => {

@@ -1,6 +1,6 @@
 /** Restores into simulated servers, beside backups and retention: a success means that the data are there. */
 import { Readable } from 'node:stream';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupError } from '../../../../src/operations/backup/errors.js';
 import { deleteExpired } from '../../../../src/operations/backup/following/upkeep.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
@@ -108,9 +108,11 @@ describe('a restore whose keys another client deletes', () => {
     return backups.restore(server, {}, () => {
       if (++calls > 1) return;
       world.advance(50);
-      // Only a client that passes the guard can do this to a server of Vedette.
-      world.call('master', 'MIGRATION', 'RESTORE');
+      // As at Redis and Valkey, which refuse no client.
+      const { gates } = world.service('master').server;
+      const refusal = vi.spyOn(gates, 'refusal').mockReturnValue(null);
       world.call('master', ...command);
+      refusal.mockRestore();
     });
   }
 
@@ -124,8 +126,9 @@ describe('a restore whose keys another client deletes', () => {
     world.call('master', 'SET', 'session', '1', 'EX', '3600');
     await backUp();
     await expect(restoreBeside('DEL', 'session')).rejects.toThrow('another client');
+    await backups.restore(server);
+    world.call('master', 'DEL', 'session');
     world.call('master', 'SET', 'short', '1', 'EX', '5');
-    world.call('master', 'DEL', MARKER_KEY);
     await backUp();
     let calls = 0;
     const { contents } = await backups.restore(server, {}, () => ++calls === 1 && world.advance(4000));

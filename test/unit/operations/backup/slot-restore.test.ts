@@ -125,6 +125,13 @@ test.each([undefined, FIRST_HALF])(
 );
 
 test('a follower that starts while a shard is down archives the others', async () => {
+  // A third master keeps the majority.
+  world.start('m3', DIRECTIVES);
+  await backups.pass(100);
+  world.meet('m3', 'm2');
+  await backups.pass(2000);
+  world.call('m2', 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 9000, 9001, 'NODE', world.id('m3'));
+  await backups.pass(2000);
   fill();
   let follower = backups.follow(cluster);
   await follower.untilCurrent();
@@ -208,8 +215,9 @@ test('a restore of the empty successor of a cluster is refused, and names the la
     lost.names.reduce((sum, name) => sum + Number(lost.call(name, 'DBSIZE')), 0);
   for (const key of keys) lost.call(ownerOf(lost, keySlot(key))!, 'SET', key, 'old');
   await archive.backUp(source);
-  for (const name of lost.names) lost.kill(name);
-  for (const name of lost.names) lost.restart(name);
+  const { names } = lost;
+  for (const name of names) lost.kill(name);
+  for (const name of names) lost.restart(name);
   await archive.pass(6000);
   await archive.backUp(source);
   const refusal = await archive.restore(source).then(String, String);
