@@ -49,6 +49,8 @@ storage:
   size: 8Gi
   # Empty: the default class.
   className: ''
+  # For a cache: an emptyDir in place of the volume. When all pods are replaced together, the group starts empty without asking.
+  ephemeral: false
 
 password:
   # A Secret with the client password. Empty: the chart generates one, and keeps it. Argo CD needs a name here.

@@ -95,6 +95,7 @@ export const LINES = {
       'a member or durable server is more than one release apart from the receiver; the text explains how to upgrade',
     ],
     REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
+    WITHHELD: ['no', 'the group is new and empty, and [waits for an operator](member.md#an-empty-group)'],
     MIGRATING: [
       'no',
       'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
@@ -166,6 +167,7 @@ export const LINES = {
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',
+    'change_count restore_request': 'only for the member of this server: the changes of the dataset, and the branch that a restore waits for',
     dataset_id: 'under `vedette serve`: the [identity of the dataset](member.md#the-identity-of-a-dataset)',
     dataset_branch: 'its branch, with the cause and the origin',
     dataset_histories: 'the replication ids whose writes it has, each with the offset at which they end',

@@ -134,7 +134,7 @@ valueFrom:
 {{- define "vedette.proxy" -}}
 {{- /* Loopback is included, for `kubectl port-forward`. */}}
 {{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
-{{- /* The only writable directory. It outlives the container, so a restart finds the members' cached addresses. */}}
+{{- /* The only writable directory. It outlives the container, so a restart knows its group and the members' addresses. */}}
 {{- $env = set $env "VEDETTE_DIR" (dict "value" "/dev/shm") }}
 {{- if eq .Values.mode "cluster" }}
 {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}

@@ -41,6 +41,9 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
 {{- if $.Values.clientsWithoutPassword }}
 {{- $env = set $env "VEDETTE_CLIENTS_WITHOUT_PASSWORD" (dict "value" "yes") }}
 {{- end }}
+{{- if $.Values.storage.ephemeral }}
+{{- $env = set $env "VEDETTE_EPHEMERAL" (dict "value" "yes") }}
+{{- end }}
 {{- with $stopWait }}
 {{- $env = set $env "VEDETTE_STOP_WAIT" (dict "value" (printf "%ds" .)) }}
 {{- end }}
@@ -105,6 +108,9 @@ spec:
         - { name: list, configMap: { name: {{ $name }}-members } }
         {{- end }}
         {{- include "vedette.secretsVolume" $ | nindent 8 }}
+  {{- if $.Values.storage.ephemeral }}
+        - { name: data, emptyDir: { sizeLimit: {{ $.Values.storage.size }} } }
+  {{- else }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -117,6 +123,7 @@ spec:
         {{- end }}
         resources:
           requests: { storage: {{ $.Values.storage.size }} }
+  {{- end }}
 ---
 {{ include "vedette.budget" (list $ $set $selector) }}
 {{- end }}

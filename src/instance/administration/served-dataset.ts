@@ -104,7 +104,10 @@ export class ServedDataset implements Gate {
       histories,
       writesEnd: replication.writesEnd(histories.length),
     });
-    for (const [name, value] of Object.entries(fields)) info.field(name, value);
+    info.field('dataset_id', fields.dataset_id);
+    info.field('dataset_branch', fields.dataset_branch);
+    info.field('dataset_histories', fields.dataset_histories);
+    info.field('dataset_writes_end', fields.dataset_writes_end);
     info.field('dataset_withheld', state.isWithheld);
   }
 
