@@ -630,3 +630,16 @@ test('the test on a cluster does not start without the name of a context', () =>
     'Name the cluster with --context. The current context is never used.\n',
   ]);
 });
+
+test('ephemeral storage gives the members no claim, and the consent to start empty', () => {
+  const [members] = ofKind(render({ storage: { ephemeral: true } }), 'StatefulSet');
+  expect(members.spec).not.toHaveProperty('volumeClaimTemplates');
+  expect(members.spec.template?.spec.volumes).toContainEqual({
+    name: 'data',
+    emptyDir: { sizeLimit: '8Gi' },
+  });
+  expect(variablesOf(members.spec.template!).VEDETTE_EPHEMERAL).toBe('yes');
+  expect(variablesOf(ofKind(render({}), 'StatefulSet')[0].spec.template!)).not.toHaveProperty(
+    'VEDETTE_EPHEMERAL',
+  );
+});

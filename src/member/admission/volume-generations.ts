@@ -25,10 +25,11 @@ const UNKNOWN_GENERATIONS = 1_000_000_000;
 
 /** By the ids of the members, this one included. */
 const fileShape = v.record(hex, count);
+type Generations = Readonly<Record<string, number>>;
 
 export class VolumeGenerations {
-  /** This member's generation on disk. */
-  private saved: number;
+  /** What the file has. Null if it is damaged, which shows no rollback. */
+  private saved: Generations | null;
   private readonly known: Map<string, number>;
   private readonly path: string;
   private activity: string | null = null;
@@ -42,13 +43,13 @@ export class VolumeGenerations {
     private readonly log: Logger,
   ) {
     this.path = join(dirname(folder.statePath), FILE);
-    this.known = new Map(Object.entries(this.read() ?? {}));
-    this.saved = this.known.get(folder.state.id) ?? 0;
+    this.saved = this.read();
+    this.known = new Map(Object.entries(this.saved ?? {}));
   }
 
   /** For the heartbeats; 0 before the first write. */
   get own(): number {
-    return this.saved;
+    return this.saved?.[this.folder.state.id] ?? 0;
   }
 
   /** For the answer to that member. */
@@ -58,7 +59,7 @@ export class VolumeGenerations {
 
   /** Whether a peer has heard a later generation of this volume than it has. */
   isRolledBack(contacts: Contacts): boolean {
-    return this.rememberedBy(contacts) > this.saved;
+    return this.saved !== null && this.rememberedBy(contacts) > this.own;
   }
 
   /** Makes the servers, which must not run, start as with copied files: they vote as recovering ones. @throws the system's error */
@@ -66,10 +67,10 @@ export class VolumeGenerations {
     const { folder } = this;
     for (const files of [folder, ...(folder.state.shards ?? []).map((shard) => folder.filesOf(shard))])
       files.markVotesAsCopied();
-    const generation = this.rememberedBy(contacts) + UNKNOWN_GENERATIONS;
-    this.known.set(folder.state.id, generation);
-    this.disk.replaceFileSync(this.path, this.content, PRIVATE);
-    this.saved = generation;
+    this.raise(folder.state.id, this.rememberedBy(contacts) + UNKNOWN_GENERATIONS);
+    const generations = Object.fromEntries(this.known);
+    this.disk.replaceFileSync(this.path, encode(generations), PRIVATE);
+    this.saved = generations;
     this.log.warning(
       'The data directory is older than this member has been, as after a rollback of its volume. Its data are treated as incomplete until it has caught up.',
     );
@@ -84,6 +85,7 @@ export class VolumeGenerations {
     for (const contact of contacts.values())
       if (contact.kind === 'answered' && contact.report.id !== id)
         this.raise(contact.report.id, contact.generation ?? 0);
+    if (this.saved === null) this.raise(id, this.rememberedBy(contacts) + UNKNOWN_GENERATIONS);
     if (activity !== null && activity !== this.activity && !this.isRolledBack(contacts)) {
       this.activity = activity;
       this.raise(id, (this.known.get(id) ?? 0) + 1);
@@ -114,31 +116,30 @@ export class VolumeGenerations {
     this.isDirty = true;
   }
 
-  private get content(): Buffer {
-    return Buffer.from(`${JSON.stringify(Object.fromEntries(this.known))}\n`);
-  }
-
   private write(): void {
-    const generation = this.known.get(this.folder.state.id) ?? 0;
+    const generations = Object.fromEntries(this.known);
     this.isDirty = false;
     this.isWriting = true;
-    this.disk.replaceFile(this.path, this.content, PRIVATE, (error) => {
+    this.disk.replaceFile(this.path, encode(generations), PRIVATE, (error) => {
       this.isWriting = false;
       this.isDirty ||= error !== null;
-      if (error === null) this.saved = generation;
+      if (error === null) this.saved = generations;
       else if (!this.hasFailed) this.log.verbose(`Cannot write ${this.path}: ${systemErrorText(error)}`);
       this.hasFailed = error !== null;
     });
   }
 
-  /** A damaged file counts as an old one, which is the safe side. */
-  private read(): Record<string, number> | null {
+  private read(): Generations | null {
     try {
-      return parseJson(textIn(this.disk, this.path) ?? '', fileShape);
+      return parseJson(textIn(this.disk, this.path) ?? '{}', fileShape);
     } catch (error) {
       if (!isSystemError(error)) throw error;
       this.log.warning(`Cannot read ${this.path}: ${systemErrorText(error)}`);
       return null;
     }
   }
+}
+
+function encode(generations: Generations): Buffer {
+  return Buffer.from(`${JSON.stringify(generations)}\n`);
 }
