@@ -53,7 +53,7 @@ export const PARTS = {
   mutations: ['simulation/mutations/'],
   // Seeds with each pair of faults, the check that nothing keeps growing, and further cases for the verdicts and the advice of
   // `vedette status`.
-  seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds growth'),
+  seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth'),
   // The gate's comparisons, also with Redis 7.0 and Valkey 9.1.
   // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
   oracles: [],

@@ -129,7 +129,9 @@ export class DocumentedRecovery {
       (host) => !roster.members.includes(host),
     );
     const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
+    const consent = advised(/\$ \S*vedette group ((?:start-empty|adopt-sidecars) [\w-]+)/)?.split(' ');
     if (survivor !== undefined) await this.acceptLoss(survivor);
+    else if (consent !== undefined) await this.runCommand(consent[0], ['group', ...consent]);
     else if (removable !== undefined)
       await this.removeFile(removable.split(/[:/ ]/)[0], removable.split(' ').at(-1)!);
     else if (corrupt !== undefined) await this.emptyDirectory(corrupt);

@@ -1,0 +1,81 @@
+/** Faults in the rules that keep an empty, older or cloned dataset from standing in for the real one. */
+import { ServedDataset } from '../../../src/instance/administration/served-dataset.js';
+import { VolumeGenerations } from '../../../src/member/admission/volume-generations.js';
+import { Folder } from '../../../src/member/directory/folder.js';
+import { ServedDatasetFile } from '../../../src/member/directory/served-dataset-file.js';
+import { Front } from '../../../src/member/front.js';
+import { ForeignFiles } from '../../../src/member/repair/foreign-files.js';
+import { foundingLabel } from '../../../src/replication/dataset/identity.js';
+import { History } from '../../../src/replication/history.js';
+import { advance } from '../../../src/replication/identity.js';
+import {
+  runVolumePlan,
+  type VolumePlan,
+  type VolumeStep,
+} from '../../simulator/serve/operator/volume-operator.js';
+import { testMutationsWith } from './mutation.js';
+import { patch, patchGetter, wrapGetter } from './patch.js';
+
+const planOf =
+  (step: VolumeStep, hasBackup = false) =>
+  (seed: string): VolumePlan => ({ seed, hasBackup, steps: [step] });
+const UNMOUNTED = 'boot without volumes, and mount them again';
+
+testMutationsWith(runVolumePlan, [
+  {
+    name: 'an empty group serves although its backup location has data',
+    apply: () => patch(ServedDataset, 'refusal', () => () => null),
+    plan: planOf(UNMOUNTED, true),
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'a sidecar follows any group',
+    apply: () =>
+      patch(
+        Front,
+        'start',
+        (original) =>
+          function (this: Front) {
+            Object.assign(this['settings'], { isEphemeral: true });
+            original.call(this);
+          },
+      ),
+    plan: planOf(UNMOUNTED),
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'a sidecar forgets its group at a restart',
+    apply: () => patch(ServedDatasetFile, 'read', () => () => null),
+    plan: planOf(UNMOUNTED),
+    timings: 6,
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'a member whose volume was rolled back votes as an intact one',
+    apply: () => patch(VolumeGenerations, 'isRolledBack', () => () => false),
+    plan: planOf('roll one volume back while the master is down'),
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'a server ignores a snapshot that it has not written',
+    apply: () => patch(ForeignFiles, 'allowsStart', () => () => true),
+    plan: planOf('put an old snapshot beside the AOF'),
+    rules: ['kept-file'],
+  },
+  {
+    name: 'a separated clone keeps the label of its original',
+    apply: () => patchGetter(Folder, 'identity', () => ({ label: foundingLabel('f'), replaces: [] })),
+    plan: planOf('clone, separate and flush'),
+    timings: 6,
+    rules: ['true-comparison'],
+  },
+  {
+    name: 'a history does not end where the next one begins',
+    apply: () =>
+      wrapGetter(History, 'lineage', (lineage) =>
+        lineage.map(({ replid, end }) => ({ replid, end: advance(end, 1e9) })),
+      ),
+    plan: planOf('roll all volumes back'),
+    rules: ['true-comparison'],
+  },
+]);
