@@ -126,8 +126,11 @@ export class ServerFiles {
   get unknownDataFiles(): string[] {
     const { directory, config } = this.location;
     if (this.disk.statusSync(directory) === null) return [];
-    const known = [config.snapshotFile, config.oldLogFile].map((name) => join(directory, name));
-    known.push(...this.logPaths());
+    const known = [
+      join(directory, config.snapshotFile),
+      join(directory, config.oldLogFile),
+      ...this.logPaths(),
+    ];
     // Beside data that the server loads, another snapshot is most likely a copy of them.
     const hasData = this.hasLog || this.hasSnapshot;
     return dataFilesIn(this.disk, directory).filter(

@@ -7,7 +7,7 @@ import { hasReached } from '../../../member/model/schedule.js';
 import { BackupError } from '../../../operations/backup/errors.js';
 import type { FollowerEvent, FollowerProgress } from '../../../operations/backup/following/notes.js';
 import { publicKeysIn } from '../../../operations/backup/keys.js';
-import { openPlace } from '../../../operations/backup/place.js';
+import { openPlace, type Place } from '../../../operations/backup/place.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { BackupReport } from '../../../operations/monitoring/model/backup.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
@@ -21,6 +21,7 @@ import { ServeError } from '../../../member/model/errors.js';
 import type { RunningProcess } from '../../../member/model/settings.js';
 import { eventText, isWarning } from '../backup/event-text.js';
 import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
+import { EarlierBackups } from './earlier-backups.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -33,6 +34,7 @@ const BUFFER_MB = 32;
 export class MemberBackup {
   private readonly log: Logger;
   private readonly conditions: ConditionTimer<'start' | 'relieve'>;
+  private readonly earlierBackups: EarlierBackups;
   private report: BackupReport;
   private process: RunningProcess | null = null;
   private unsubscribe: (() => void) | null = null;
@@ -46,12 +48,13 @@ export class MemberBackup {
     private readonly machine: LocalMachine,
     private readonly flags: ServeFlags,
     private readonly member: Member,
-    place: string,
+    place: Place,
   ) {
     this.log = machine.logOf('backup');
     this.conditions = new ConditionTimer(member.schedule);
+    this.earlierBackups = new EarlierBackups(machine.platform.timers, place, member);
     this.report = member.backup = {
-      place,
+      place: place.description,
       runsSinceMs: null,
       isStandby: false,
       newestMs: null,
@@ -68,12 +71,7 @@ export class MemberBackup {
   ): Promise<MemberBackup> {
     try {
       if (flags.backupEncryptTo !== undefined) publicKeysIn(machine.platform, flags.backupEncryptTo);
-      return new MemberBackup(
-        machine,
-        flags,
-        member,
-        (await openPlace(withStorage(machine.platform), text)).description,
-      );
+      return new MemberBackup(machine, flags, member, await openPlace(withStorage(machine.platform), text));
     } catch (error) {
       throw error instanceof BackupError
         ? new ServeError(
@@ -90,6 +88,7 @@ export class MemberBackup {
 
   stop(onStopped: () => void): void {
     this.unsubscribe?.();
+    this.earlierBackups.stop();
     if (this.process === null) return onStopped();
     this.onStopped = onStopped;
     this.endProcess();
@@ -97,6 +96,9 @@ export class MemberBackup {
 
   private reconcile(): void {
     const { member, conditions } = this;
+    this.earlierBackups.reconcile();
+    // An archive of an empty group would hide the one that it waits for.
+    if (member.isUndecided) return;
     const password = member.observerLogin?.password ?? '';
     // After a change of the members' secret the follower starts again, with the new login.
     if (password !== this.givenPassword) this.endProcess();
