@@ -172,6 +172,7 @@ export class MemberView {
       role?.link.isUp,
       role?.progress === null,
       replicas.count,
+      this.replication.history.identity.replid,
       priority,
       this.replication.consistency.isOutvoted,
       group.hasStarted,

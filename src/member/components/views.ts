@@ -99,6 +99,7 @@ export function readServer(
     term: term?.number ?? 0,
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
+    replid: info.get('master_replid'),
     node: myself === undefined ? null : nodeStateOf(myself, masterNode, isInSync, info),
     lostMaster,
     isMasterMachineSilent: info.has('durable_master_machine_silent') || undefined,

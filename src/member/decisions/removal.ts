@@ -1,6 +1,8 @@
 /** Decides what becomes of the files of a server that the layout no longer has. They are deleted only on evidence. Pure. */
+import { compareDatasets } from '../../replication/dataset/comparison.js';
+import type { DatasetIdentity } from '../../replication/dataset/identity.js';
 import { isSameShard } from '../model/layout.js';
-import type { ServerReport } from '../model/report.js';
+import type { ServerReport, ServerView } from '../model/report.js';
 import { SET_ASIDE_RETENTION_MS } from '../times.js';
 import type { GroupView } from './group-view.js';
 
@@ -16,13 +18,22 @@ export function mayDeleteFiles(
   const shard = groupView.shards.find(({ named }) => isSameShard(named, own.shard));
   const master = shard?.master?.view;
   if (shard === undefined || !master || !shard.isWritable) return false;
-  // All writes of one term come from its leader, so this server's history is a prefix of the master's.
-  const isPrefix = view.master !== null && view.term === master.term && view.termOwner === master.termOwner;
+  // The master's report may be older than this one, but it has written all of its present history itself.
+  const { relation } = compareDatasets(
+    identityOf(master, Number.MAX_SAFE_INTEGER),
+    identityOf(view, view.offset + 1),
+  );
   return (
-    isPrefix &&
+    relation === 'contains' &&
+    view.master !== null &&
     shard.hasVote(own.name) === false &&
     shard.members.every((name) => shard.hasVote(name) === true && shard.isInSync(name))
   );
+}
+
+function identityOf({ replid }: ServerView, end: number): DatasetIdentity {
+  const histories = replid === undefined ? [] : [{ replid, end }];
+  return { label: null, shards: [{ histories, writesEnd: histories.at(0) ?? null, slots: null }] };
 }
 
 /**

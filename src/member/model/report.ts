@@ -79,6 +79,8 @@ export const serverViewShape = v.object({
   term: count,
   termOwner: v.optional(hex),
   offset: count,
+  /** The id of its present replication history. Absent in version 6. */
+  replid: v.optional(v.string()),
   /** Only in a cluster. */
   node: v.nullable(
     v.object({

@@ -260,7 +260,10 @@ test('a member whose volume was rolled back does not stand in for the last copy 
   world.advance(3000);
   const heal = world.virtualWorld.network.partition([`${lagging}/server`], [master]);
   expect(call(world, master, 'SET', 'key', 'acknowledged')).toBe('OK');
-  for (const host of [master, victim]) world.kill(host);
+  // The kernel of a killed master would still deliver the write.
+  world.kill(master);
+  world.virtualWorld.host(master).switchOff();
+  world.losePower(victim);
   heal();
   rollBack();
   world.start(victim);

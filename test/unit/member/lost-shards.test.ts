@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { SET_ASIDE_RETENTION_MS } from '../../../src/member/times.js';
 import { hasExpired } from '../../../src/member/decisions/removal.js';
+import { ShardDirectories } from '../../../src/member/directory/shard-directories.js';
 import { DIRECTORY, processName, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 import {
@@ -95,6 +96,22 @@ test('a machine that was replaced in its absence keeps its files for a time', LI
     true,
     false,
   ]);
+});
+
+test('saved writes and files of an operator outlast the expiry of a removed server', () => {
+  const world = formed({ ...TWO_SHARDS, shardCount: 1 });
+  const { disk } = world.virtualWorld.host('a');
+  const removed = `${DIRECTORY}/shard-2.removed-19700101T000000.000Z`;
+  const lasting = ['damaged-1/dump.rdb', 'lost-writes-1.aof', 'mine.rdb'];
+  for (const name of [...lasting, 'appendonlydir/appendonly.aof.1.incr.aof'])
+    disk.put(`${removed}/${name}`, 'data');
+  const { member, process } = world.machine('a');
+  const { config } = member!['settings'];
+  new ShardDirectories(process, member!['folder'], DIRECTORY, config, member!['log']).reconcile(true);
+  expect(directoriesAt(world, 'a')).toEqual(['shard-1', 'shard-2.kept']);
+  const kept = `${DIRECTORY}/${disk.list(DIRECTORY).at(-1)}`;
+  expect(disk.list(kept)).toEqual(lasting.map((name) => name.split('/')[0]));
+  expect(disk.text(`${kept}/${lasting[0]}`)).toBe('data');
 });
 
 /** The upper half of the slots moves to a new shard. Meanwhile the replica of one shard at a survivor stalls, and then the other disks are lost. */

@@ -3,9 +3,11 @@ import { availability, namesOf, outlookOf } from '../../../../operations/monitor
 import { blameFaulty } from '../../../../operations/monitoring/model/findings/rule.js';
 import type { Cause, Health } from '../../../../operations/monitoring/model/status.js';
 import { processNames, type GroupScene } from './members.js';
+import { isGroupWithheld } from './rules/data.js';
 import { criticalZones, survivesAnyZone } from './zones.js';
 
 export function groupOutlook(scene: GroupScene, health: Health, causes: readonly Cause[]): string {
+  if (isGroupWithheld(scene)) return 'Clients get errors until you decide.';
   const own = health === 'down' ? overload(scene) : tolerance(scene, causes);
   return scene.members.named(own ?? outlookOf(scene, health, causes));
 }
@@ -37,6 +39,7 @@ function tolerance(scene: GroupScene, causes: readonly Cause[]): string | null {
     return isBlocked ? `${serves}, but cannot tolerate the loss of its master.` : null;
   }
   if (has('data-differ')) return null;
+  if (has('other-dataset')) return `${serves}, but not through its sidecars.`;
   if (processNames(members.hanging).length > 1)
     return 'The servers are running, but it is unknown whether clients can reach them.';
   if (members.hanging.length > 0) return `${serves} through its other members.`;

@@ -18,18 +18,27 @@ import { shown } from '../../../serve/command-words.js';
 import type { GroupScene } from '../members.js';
 import type { GroupRule } from './rule.js';
 
-export function backupOf({ group, readings }: GroupScene): BackupStatus | undefined {
+/** A member that has just started may not know yet that the wait has ended. */
+export function isGroupWithheld({ group: { reports } }: GroupScene): boolean {
+  const formed = reports.filter(({ group }) => group !== null);
+  return formed.length > 0 && formed.every(({ group, identity }) => isWithheld(group, identity));
+}
+
+export function backupOf(scene: GroupScene): BackupStatus | undefined {
+  const { group, readings } = scene;
+  if (isGroupWithheld(scene)) return undefined;
   return backupStatus(
     group.reports.flatMap(({ backup }) => backup ?? []),
     readings.timeMs,
   );
 }
 
-const otherData: GroupRule = function* ({ group }) {
+const otherData: GroupRule = function* (scene) {
+  const { group } = scene;
   const view = GroupView.of(group.reports);
   if (view === null) return;
   const { name } = view.own;
-  if (!view.all.every((report) => isWithheld(view.group, report.identity))) {
+  if (!isGroupWithheld(scene)) {
     const datasets = new Set(view.all.flatMap(({ awaitedDatasets }) => awaitedDatasets ?? []));
     for (const { text, detail = '', command = '' } of sidecarNotes(name, [...datasets])) {
       const title = text.replace(/\.$/, '');
@@ -54,8 +63,8 @@ const otherData: GroupRule = function* ({ group }) {
     members: [],
     reason: [...signs.map(({ text }) => shown(text)), REMOUNT].join(' '),
     commands: [
-      ...(restores.length > 0 ? [advice('To restore the backup:'), ...restores] : []),
-      advice('To start empty:'),
+      ...(restores.length > 0 ? [advice('Otherwise restore the backup:'), ...restores] : []),
+      advice('Or start empty:'),
       group.step(startEmpty(name)),
     ],
   };
