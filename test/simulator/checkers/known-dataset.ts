@@ -90,9 +90,9 @@ export class KnownDataset {
     });
     let outcome: Reply | undefined;
     connection.ask(args, (error, reply) => (outcome = error === null ? reply : null));
-    virtualWorld.runUntil(() => outcome !== undefined, REPLY_LIMIT_MS);
+    const isAnswered = this.world.holdsWithin(() => outcome !== undefined, REPLY_LIMIT_MS);
     process.exit(0);
-    return outcome ?? null;
+    return isAnswered ? (outcome ?? null) : null;
   }
 
   private violate(rule: string, text: string): void {

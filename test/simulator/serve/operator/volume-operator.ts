@@ -111,7 +111,10 @@ class VolumeOperator {
       const names = servers.map(({ name }) => (name === lagging ? `${lagging}/server` : name));
       const heal = world.virtualWorld.network.partition(names, [master, victim]);
       checker.expectService(SIDECAR);
-      for (const host of [master, victim]) world.kill(host);
+      // The kernel of a killed master would still deliver the write. The master's disk must keep it.
+      world.kill(master);
+      world.virtualWorld.host(master).switchOff();
+      world.losePower(victim);
       heal();
       rollBack();
       world.start(victim);
