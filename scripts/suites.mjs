@@ -72,8 +72,8 @@ export const PARTS = {
   ),
   // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette.
   mistakes: within('integration/mistakes', 'redis vedette'),
-  // Restores, MinIO and the faults of other providers.
-  backups: within('integration/backup', 'drill places providers restore whole'),
+  // Restores, MinIO and the faults of other providers, and a careless operator in virtual time.
+  backups: ['simulation/backups/', ...within('integration/backup', 'drill places providers restore whole')],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
     'simulation/migration/migration',

@@ -73,13 +73,13 @@ export class SimulatedBackups {
     return await work;
   }
 
-  backUp(source: Named, keepMs: number | null = null, machineName = 'one') {
+  backUp(source: Named, keepMs: number | null = null, machineName = 'one', takesOver?: boolean) {
     const listener = { onProgress: () => undefined, onWarning: (text: string) => this.warnings.push(text) };
     const { machine, place } = this;
     return this.finish(
       this.withMasters(source, (masters) =>
         takeBackup(
-          { machine, masters: Object.assign(masters, { machineName }), place },
+          { machine, masters: Object.assign(masters, { machineName }), place, takesOver },
           keepMs,
           listener,
           new AbortController().signal,
