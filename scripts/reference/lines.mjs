@@ -162,12 +162,13 @@ export const LINES = {
     tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
     'migration_*':
       'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
-    'restore_*':
-      'during an [incomplete restore](backups.md#incomplete-restores): their number (`incomplete`), and whether one is `running`, with its `source` and `scope`',
+    'restore_incomplete restore_running restore_source restore_scope':
+      'only with [incomplete restores](backups.md#incomplete-restores): their number; whether one is still running, its backup, and the options that select its keys',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',
-    'change_count restore_request': 'only for the member of this server: the changes of the dataset, and the branch that a restore waits for',
+    'change_count restore_request':
+      'only for the member of this server: the changes of the dataset, and the branch that a restore waits for',
     dataset_id: 'under `vedette serve`: the [identity of the dataset](member.md#the-identity-of-a-dataset)',
     dataset_branch: 'its branch, with the cause and the origin',
     dataset_histories: 'the replication ids whose writes it has, each with the offset at which they end',

@@ -3,6 +3,8 @@ import { existsSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { deleteLost } from '../../src/operations/backup/following/deletion.js';
+import { sparedLosses } from '../../src/operations/backup/format/lineage.js';
 import { readCatalog } from '../../src/operations/backup/format/catalog.js';
 import { timelineOf, type Window } from '../../src/operations/backup/format/timeline.js';
 import { openPlace } from '../../src/operations/backup/place.js';
@@ -45,13 +47,13 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
     });
 
     // The recorded addresses may be those of other programs by now, so this network is a virtual one.
-    test('is continued by a server that has restarted, and pruned', async () => {
+    test('is continued by a server that has restarted empty, and is pruned when the operator deletes it', async () => {
       const [stored, place] = [await openPlace(withStorage(createNodePlatform()), folder), new MemoryPlace()];
       for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
       const recorded = [...place.objects.keys()];
       const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });
       const backups = new SimulatedBackups(world.virtualWorld, place);
-      // Since 0.3.0 an archive knows its server by the address, and spares the backups of any other.
+      // The same address does not make it the same dataset.
       const origin = (await readCatalog(place)).manifests.at(-1)!.origin;
       const [address, machineName] = (origin?.addresses[0] ?? `127.0.0.1:${SERVER_PORT}@one`).split('@');
       const seed = parseAddress(address)!;
@@ -71,10 +73,13 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
       expect(await backups.stringsAt(moments[2].untilMs)).toEqual(before);
 
       await backups.backUp(source, 0, machineName);
+      const lastMs = listing.windows.at(-1)!.toMs;
+      expect(sparedLosses(await readCatalog(place))).toMatchObject([{ lastMs }]);
+      await deleteLost(place, lastMs, backups.machine.clock.nowMs());
       expect(recorded.filter((name) => place.objects.has(name))).toEqual(['archive.json']);
       expect([await backups.stringsAt(null), backups.warnings]).toEqual([
         { first: 'write', second: 'write' },
-        [],
+        [expect.stringContaining('does not continue')],
       ]);
     });
   },

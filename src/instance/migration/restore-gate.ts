@@ -11,9 +11,9 @@ import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { MIGRATION_COMMAND, SLOT_MOVES } from './record.js';
-import { describeScope, isWholeDataset, parseMarks, RESTORING, type TargetMark } from './restore-marks.js';
+import { describeScope, isWholeDataset, parseMarks, type TargetMark } from './restore-marks.js';
 
-const REFUSAL = `${RESTORING} The data are unavailable until their restore is complete. See \`vedette status\`.`;
+const REFUSAL = 'RESTORING The data are unavailable until their restore is complete. See `vedette status`.';
 
 export class RestoreGate implements Gate {
   readonly rank = GateRank.Restore;

@@ -3,8 +3,6 @@ import * as v from 'valibot';
 import { count, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
 
 export const RESTORE_COMMAND = ['MIGRATION', 'RESTORE'] as const;
-/** The code of the error for a command that needs a key of an incomplete restore. */
-export const RESTORING = 'RESTORING';
 
 export type RestoreScope = Shaped<typeof scope>;
 const scope = v.object({

@@ -1,5 +1,5 @@
 /**
- * A location belongs to one deployment at a time: a group with its dataset id, or servers whose dataset contains the last backup.
+ * A location belongs to one deployment at a time: a group with its dataset id, or servers that continue the last backup's history.
  * The manifests of one deployment have the same `system`.
  *
  * Another source may be its successor after a loss, and is accepted, because retention spares what it lacks. It is refused if the
@@ -157,13 +157,17 @@ export function foreignPlace(place: Place, evidence: string, advice = ''): Backu
   );
 }
 
-/** Whether a source has the roles of an archived dataset. One shard shows it, because others may be silent, or lost. */
+/**
+ * Whether a source is the deployment of an archived dataset, which permits no deletion. Without labels one shard that continues its
+ * history shows it, even after a failover that has lost writes.
+ */
 export function isSameDeployment(source: DatasetIdentity, archived: DatasetIdentity): boolean {
-  const { label, shards } = withoutSlots(archived);
-  return (
-    isSameGroup(source, archived) ??
-    shards.some((shard) => compareDatasets(source, { label, shards: [shard] }).relation === 'contains')
-  );
+  const isSame = isSameGroup(source, archived);
+  if (isSame !== null || source.label?.branch.cause === 'separate') return isSame === true;
+  return withoutSlots(archived).shards.some((shard) => {
+    const { relation } = compareDatasets({ ...source, label: null }, { label: null, shards: [shard] });
+    return relation === 'contains' || relation === 'lacks-writes';
+  });
 }
 
 /** Keeps a group from taking the location while its owner restarts. The refusal itself stands if the storage fails. */

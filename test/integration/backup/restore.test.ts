@@ -217,7 +217,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const target = await start();
     const interrupting = restoreWith(file, target, () => Promise.reject(new Error('interrupted')));
     await expect(interrupting).rejects.toThrow('interrupted');
-    expect(await target.call('EXISTS', 'vedette:restore')).toBe(1);
+    await expect(target.call('GET', 'any')).rejects.toThrow('RESTORING');
     expect((await restore(await saved(source), target)).errors).toContain('Add --replace');
     expect((await restore(file, target)).output).toContain('interrupted');
     expect(differences(await dataOf([target]), wanted)).toEqual([]);
@@ -401,7 +401,20 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
   });
 });
 
-test.each([[[]], [['rename-command CONFIG ""']]])(
+test('a string above proto-max-bulk-len arrives in pieces', async () => {
+  const [source, target] = [
+    await start('stock', 'rdbcompression no'),
+    await start('stock', 'proto-max-bulk-len 1mb'),
+  ];
+  await source.call('SETRANGE', 'long', '2000000', 'x');
+  expect(await restore(await saved(source), target)).toMatchObject({ status: 0 });
+  expect([await target.call('STRLEN', 'long'), await target.call('GETRANGE', 'long', '-1', '-1')]).toEqual([
+    2_000_001,
+    'x',
+  ]);
+});
+
+test.each([[['client-query-buffer-limit 1mb']], [['rename-command CONFIG ""']]])(
   'a value that is too long for the target is found before its keys are deleted, with %j',
   async (directives) => {
     const [source, target] = [

@@ -367,7 +367,9 @@ async function startBranch(masters: Masters, branch: string | undefined, { label
   if (branch === undefined) return;
   const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
   await masters.each(async ({ link, info }) => {
-    if (info.has('dataset_id')) await link.call('DATASET', 'RESTORE', branch, ...origin);
+    if (!info.has('dataset_id')) return;
+    const reply = await link.ask(['DATASET', 'RESTORE', branch, ...origin]);
+    if (reply.type === 'error') throw link.refusal(reply.text, 'the new branch');
   });
 }
 

@@ -119,7 +119,8 @@ export async function setMarks(
   needsEmpty = false,
 ): Promise<void> {
   const texts = [master.marks, marks].map(formatMarks);
-  await master.link.call(...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : []));
+  const reply = await master.link.ask([...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : [])]);
+  if (reply.type === 'error') throw master.link.refusal(reply.text, RESTORE_COMMAND.join(' '));
   master.marks = marks;
 }
 

@@ -2,7 +2,6 @@
 import { delay } from '../../../base/platform/delay.js';
 import { keySlot, SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
 import { ReplyError } from '../../../client/reply.js';
-import { RESTORING } from '../../../instance/migration/restore-marks.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { isSameGroup } from '../../../replication/dataset/comparison.js';
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
@@ -210,7 +209,7 @@ class Attempt {
     ]);
     const expiry = replies.at(0)?.[0];
     return expiry instanceof ReplyError
-      ? expiry.code === RESTORING
+      ? expiry.code === 'RESTORING'
       : typeof expiry === 'number' && expiry !== -2;
   }
 
