@@ -95,15 +95,18 @@ export async function claimPlace(
   );
   const system = own === undefined ? machine.random.hex(16) : systemOf(own.manifest);
   const newest = traces.at(-1);
+  const takeOver = catalog.manifests.findLast(({ origin }) => origin?.isTakeOver === true);
+  const isRefused = noteTimes(catalog, 'refused', identity.label?.id).some(
+    (atMs) => takeOver === undefined || systemOf(takeOver) !== system || atMs >= takeOver.atMs,
+  );
   const refuseBesideOwner = async (evidence: string): Promise<never> => {
-    await noteRefusal(place, identity, newest?.lastMs ?? 0);
+    if (!isRefused) await noteRefusal(place, identity, newest?.lastMs ?? 0);
     throw foreignPlace(place, evidence);
   };
   if (await hasForeignFollower(claimant, catalog, identity, signal))
     await refuseBesideOwner('its continuous backup is running');
   if (newest === undefined) return { system, identity, warning: null };
 
-  const takeOver = catalog.manifests.findLast(({ origin }) => origin?.isTakeOver === true);
   const current = traces.filter(({ lastMs }) => lastMs >= (takeOver?.atMs ?? 0));
   const systems = [...new Set(current.map(({ manifest }) => systemOf(manifest)))];
   // The deployment that came first keeps the location.
@@ -126,9 +129,6 @@ export async function claimPlace(
   if (own === newest && rivals.length === 0 && systems.length === 1)
     return { system, identity, warning: null };
 
-  const isRefused = noteTimes(catalog, 'refused', identity.label?.id).some(
-    (atMs) => takeOver === undefined || systemOf(takeOver) !== system || atMs >= takeOver.atMs,
-  );
   const isSuperseded =
     own !== undefined &&
     current.some(({ manifest, lastMs }) => rivals.includes(systemOf(manifest)) && lastMs > own.lastMs);

@@ -95,6 +95,8 @@ export async function restore(
       screen.error(
         'The restore is incomplete, so clients get errors for its keys. Run the same command again, or give up with --discard or --serve-incomplete in place of --from.',
       );
+    else if (intoServers?.guard?.isComplete === true)
+      screen.error('The keys are restored, and clients are served.');
     else if (isChanged) screen.error(`The restore is incomplete${mark}. Run the same command again.`);
     else if (from !== undefined) screen.error('The target is unchanged.');
     return 1;

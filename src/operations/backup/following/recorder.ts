@@ -2,6 +2,7 @@
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
 import { isSameGroup } from '../../../replication/dataset/comparison.js';
+import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
@@ -144,7 +145,7 @@ export class Recorder {
       await this.access.look(states);
       this.follow(states, isWhole);
       this.settle();
-      const silent = this.silentShards(absent);
+      const silent = this.silentShards(absent, identity);
       // The time is taken last, so a checkpoint has no write of a later time.
       const isCurrent =
         shards === null ||
@@ -182,12 +183,12 @@ export class Recorder {
   }
 
   /** Undefined while the silence may be a failover, whose restore points would lack the first writes of the successor. */
-  private silentShards(slots: SlotRanges): SilentShards | undefined {
+  private silentShards(slots: SlotRanges, source: DatasetIdentity): SilentShards | undefined {
     const nowMs = this.context.machine.clock.monotonicMs();
     if (slots.length === 0) this.silence = null;
     else if (this.silence?.slots !== String(slots)) this.silence = { sinceMs: nowMs, slots: String(slots) };
     if (this.silence === null || nowMs - this.silence.sinceMs <= LONGEST_STEP_MS) return undefined;
-    return (this.silence.shards ??= lastArchived(slots, this.summaries, this.histories()));
+    return (this.silence.shards ??= lastArchived(slots, source, this.summaries, this.histories()));
   }
 
   private noteSlots(shards: readonly ShardState[]): void {

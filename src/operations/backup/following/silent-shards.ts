@@ -1,8 +1,9 @@
 /** The part of a checkpoint that stands for shards whose masters do not answer: their last archived states. Pure. */
 import { assignedSlots, NO_OWNER, ownersOf, rangesIn, unownedSlot } from '../../../client/slot-owners.js';
-import type { ShardPosition } from '../../../replication/dataset/identity.js';
+import type { DatasetIdentity, ShardPosition } from '../../../replication/dataset/identity.js';
 import type { Histories } from '../format/histories.js';
 import type { ShardState, Silence, SlotRanges, Summary } from '../format/types.js';
+import { isSameDeployment } from '../ownership.js';
 import { slotMask } from '../restoring/dataset.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 
@@ -19,15 +20,17 @@ export function silentSlots(masters: readonly ServerState[]): SlotRanges {
   return rangesIn((slot) => assigned[slot] === 1 && owners[slot] === NO_OWNER);
 }
 
-/** @param summaries only the last span counts, because an older one may be of another dataset */
+/** @param source the identity of the shards that answer */
 export function lastArchived(
   slots: SlotRanges,
+  source: DatasetIdentity,
   summaries: readonly Summary[],
   histories: Histories,
 ): SilentShards {
   const span = summaries.flatMap(({ spans }) => spans).findLast(({ identity }) => identity !== undefined);
   const wanted = slotMask(slots);
-  const found = (span?.identity?.shards ?? []).flatMap((position) => {
+  const archived = span?.identity && isSameDeployment(source, span.identity) ? span.identity.shards : [];
+  const found = archived.flatMap((position) => {
     const end = span?.ends.find(({ replid }) => replid === position.histories.at(0)?.replid);
     const had = slotMask(position.slots ?? []);
     const own = rangesIn((slot) => wanted[slot] === 1 && had[slot] === 1);

@@ -5,6 +5,8 @@ import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { parseMarks, RESTORE_COMMAND, type TargetMark } from '../../../instance/migration/restore-marks.js';
+import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
+import { identityInInfo } from '../../../replication/dataset/info-fields.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
@@ -69,6 +71,11 @@ export class Masters {
 
   get isCluster(): boolean {
     return this.finder.description.kind === 'cluster';
+  }
+
+  /** At the time of the connections, and without slots. */
+  get identity(): DatasetIdentity {
+    return joinShards(this.all.map(({ info }) => identityInInfo(info)));
   }
 
   linkOf(key: string): TargetLink {

@@ -13,7 +13,6 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
-import { identityOf } from '../taking/source-identity.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { AccessRestore, wantedAccess } from './access-restore.js';
 import { Attempts, closing } from './attempts.js';
@@ -157,7 +156,7 @@ export class ServerRestore {
         );
       const restored = dataset.losses?.find(({ lastMs }) => lastMs === dataset.timeMs);
       if (restored !== undefined && request.pattern === null && !request.isDryRun)
-        await dataset.settle?.(restored, identityOf(await finder.read()));
+        await dataset.settle?.(restored, masters.identity);
       if (stays)
         observer.onWarning(
           `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or end it with \`vedette restore --serve-incomplete\`.`,

@@ -10,7 +10,6 @@ import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import { formatMoment } from '../listing/overview.js';
 import { findMasters } from '../taking/masters.js';
-import { identityOf } from '../taking/source-identity.js';
 import { Attempts, closing } from './attempts.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { unfit } from './errors.js';
@@ -117,7 +116,7 @@ export class SlotRestore {
           await guard.end(opened);
           await opened.expectNoFailover();
         });
-      if (!request.isDryRun) await this.settle(finder, dataset);
+      if (!request.isDryRun) await this.settle(masters, dataset);
       return {
         timeMs: dataset.timeMs,
         contents,
@@ -141,10 +140,9 @@ export class SlotRestore {
   }
 
   /** Afterwards a restore of these slots takes the latest restore point again. */
-  private async settle(finder: MasterFinder, { losses = [], timeMs, settle }: Dataset): Promise<void> {
+  private async settle(masters: Masters, { losses = [], timeMs, settle }: Dataset): Promise<void> {
     const loss = losses.find((each) => each.lastMs === timeMs && hasAll(this.slots, lostSlots(each)));
-    if (loss !== undefined && this.request.pattern === null)
-      await settle?.(loss, identityOf(await finder.read()));
+    if (loss !== undefined && this.request.pattern === null) await settle?.(loss, masters.identity);
   }
 
   private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {

@@ -5,6 +5,7 @@
  * The marks end in two steps, because a restore that is repeated must not overwrite a shard that serves again: all marks become
  * complete before the first one is removed.
  */
+import type { Platform } from '../../../base/platform/platform.js';
 import {
   covers,
   formatMarks,
@@ -12,11 +13,13 @@ import {
   RESTORE_COMMAND,
   type TargetMark,
 } from '../../../instance/migration/restore-marks.js';
+import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { RestoreError } from './errors.js';
 import type { Master, Masters } from './masters.js';
 import { waitForReplicas } from './replica-wait.js';
-import type { Platform } from '../../../base/platform/platform.js';
 import { textOf } from './target-link.js';
+
+const RELEASE_WAIT_MS = 1000;
 
 export class TargetGuard {
   /** Whether clients are refused now, as far as this process knows. */
@@ -41,6 +44,7 @@ export class TargetGuard {
     const earlier = marksOf(masters).filter(
       (mark) => mark.content === this.mark.content && covers(mark, this.mark),
     );
+    this.isActive = earlier.length > 0;
     this.isComplete = earlier.some(({ isComplete }) => isComplete);
     // A repetition continues its branch, so the location keeps no backup of the interrupted one.
     if (this.branch !== undefined) this.mark = { ...this.mark, branch: earlier.at(0)?.branch ?? this.branch };
@@ -92,18 +96,27 @@ export class TargetGuard {
   async end(masters: Masters): Promise<void> {
     const isOwn = (other: TargetMark): boolean =>
       other.id === this.mark.id || (other.content === this.mark.content && covers(this.mark, other));
-    const change = (next: (own: TargetMark) => TargetMark[]) =>
-      masters.each(async (master) => {
-        if (!master.marks.some(isOwn)) return;
+    const marked = masters.all.filter(({ marks }) => marks.some(isOwn));
+    this.isComplete = true;
+    if (masters.all.length > 1)
+      await masters.each(async (master) => {
+        if (!marked.includes(master)) return;
         await setMarks(
           master,
-          master.marks.flatMap((mark) => (isOwn(mark) ? next(mark) : mark)),
+          master.marks.map((mark) => (isOwn(mark) ? { ...mark, isComplete: true } : mark)),
         );
         await waitForReplicas(this.platform, master);
       });
-    this.isComplete = true;
-    if (masters.all.length > 1) await change((own) => [{ ...own, isComplete: true }]);
-    await change(() => []);
+    await masters.each(async (master) => {
+      if (!marked.includes(master)) return;
+      await setMarks(
+        master,
+        master.marks.filter((mark) => !isOwn(mark)),
+      );
+      // A replica that is promoted now should not have the mark. It has the data, so a late one is no failure.
+      const replicas = listedReplicas(master.info).size;
+      if (replicas > 0) await master.link.ask(['WAIT', String(replicas), String(RELEASE_WAIT_MS)]);
+    });
     this.isActive = false;
   }
 }
