@@ -85,16 +85,12 @@ export class AddressChecks {
     }
   }
 
-  /** While a server answers, a sentinel that could not be verified is not needed: it would have told that server to follow the new master. */
+  /** While a server answers, a sentinel of the configuration file is not needed: it would have told that server to follow the new master. */
   #ifTrusted({ master, trust, isDoubtful }: Peer, then: () => void): void {
     const { servers, settings } = master;
-    const nowMs = this.sentinel.nowMs();
-    // An application can make every server busy, but it cannot make them stop listening.
-    const areAllGone = servers.every(
-      ({ suspected, link }) => suspected && !link.hasListenedSince(nowMs - SILENCE_MS),
-    );
-    if (settings.authPass === '' || trust === 'verified' || areAllGone) return then();
+    if (settings.authPass === '' || trust === 'verified') return then();
     if (isDoubtful) return;
+    const nowMs = this.sentinel.nowMs();
     if (servers.every(({ link }) => link.suspicion.isOverdue(nowMs, SILENCE_MS))) then();
     // The sentinel has passed the check of senders before the restart, if the servers permit that check.
     else this.sentinel.senderChecks.ifPossible(master, then);

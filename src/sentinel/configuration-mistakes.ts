@@ -45,6 +45,10 @@ export class ConfigurationMistakes {
     this.#announcedHosts.add(host);
   }
 
+  hasAnnounced(host: string): boolean {
+    return this.#announcedHosts.has(host);
+  }
+
   /** Takes a hello with this sentinel's id. */
   checkHello({ host, port }: Hello): void {
     const { announcedPort, periods, myId } = this.sentinel;

@@ -8,6 +8,7 @@ import type { Server } from '../engine/server/server.js';
 import { sentinelCommands } from './commands/index.js';
 import { configurationLines } from './configuration/configuration-lines.js';
 import { readConfiguration } from './configuration/configuration.js';
+import { restoreUnverifiedPeers, unverifiedPeerLines } from './configuration/unverified-peers.js';
 import { sentinelInfoSection } from './info-section.js';
 import { defaultPeriods } from './periods.js';
 import { Sentinel } from './sentinel.js';
@@ -17,7 +18,7 @@ export interface CreateSentinelOptions {
   readonly server: Server;
   /** The `sentinel ...` lines of the configuration. */
   readonly lines: readonly ConfigLine[];
-  /** The comments with the histories of its groups. */
+  /** The comments with the state that Redis must not read. */
   readonly annotations: readonly string[];
 }
 
@@ -39,15 +40,21 @@ export function createSentinel({ server, lines, annotations }: CreateSentinelOpt
     pubsub,
     periods,
     configuration,
+    acl: server.acl,
     writer: server.configWriter,
     network: server.tls.replicationNetwork,
     processId: server.runId,
     port: () => replicationPort(config.values),
   });
   sentinel.historyStore.restore(annotations);
+  restoreUnverifiedPeers(sentinel.masters.values(), annotations);
+  const annotationLines = (): string[] => [
+    ...sentinel.historyStore.takeLines(),
+    ...unverifiedPeerLines(sentinel.masters.values()),
+  ];
   config.addRewriteSource(() => [
     ...configurationLines(sentinel.describe(), sentinel.formerMasters),
-    { option: ANNOTATION, lines: sentinel.historyStore.takeLines().map((text) => ({ text, force: true })) },
+    { option: ANNOTATION, lines: annotationLines().map((text) => ({ text, force: true })) },
   ]);
   server.commands.register(sentinelCommands(sentinel));
   server.info.add(INFO_ORDER.sentinel, sentinelInfoSection(sentinel));

@@ -1,15 +1,17 @@
 /**
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
- * configuration with the greatest epoch. Hellos are not authenticated, so sender-checks.ts and address-checks.ts verify what is new in them.
+ * configuration with the greatest epoch. Hellos are not authenticated, so sender-checks.ts, peer-logins.ts and address-checks.ts verify what is
+ * new in them.
  */
 import { isLoopbackHost, isNumericAddress } from '../base/platform/numeric-address.js';
+import type { User } from '../engine/server/acl/user.js';
 import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello.js';
 import { addressOf, announcedHost, sameAddress, withIp, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
 import { isRemote } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
-import type { Peer } from './instances/peer.js';
+import type { Peer, PeerTrust } from './instances/peer.js';
 import type { Replica } from './instances/replica.js';
 import { serverHelloGapMs } from './periods.js';
 import type { Sentinel } from './sentinel.js';
@@ -41,6 +43,7 @@ export type HelloContext = Pick<
   | 'myId'
   | 'nowMs'
   | 'options'
+  | 'peerLogins'
   | 'periods'
   | 'removePeer'
   | 'resolver'
@@ -48,6 +51,9 @@ export type HelloContext = Pick<
   | 'senderChecks'
   | 'store'
 >;
+
+/** The server whose subscription has delivered a hello, or the user who has published it at this sentinel. */
+export type HelloSource = { readonly server: MonitoredMaster | Replica } | { readonly user: User };
 
 export class Hellos {
   /** The last malformed hello. Its repetitions are not logged. */
@@ -110,11 +116,8 @@ export class Hellos {
     instance.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
   }
 
-  /**
-   * Takes a hello. Malformed ones are ignored.
-   * @param server the server whose subscription has delivered it; null if it came directly from a sentinel
-   */
-  take(payload: string, server: MonitoredMaster | Replica | null = null): void {
+  /** Takes a hello. Malformed ones are ignored. */
+  take(payload: string, source: HelloSource): void {
     const hello = parseHello(payload);
     if (hello === null) {
       this.#logRefusal(payload);
@@ -124,14 +127,14 @@ export class Hellos {
       this.sentinel.mistakes.checkHello(hello);
       return;
     }
-    if (server !== null && !this.sentinel.historyChecks.noteHello(server, hello)) return;
+    if ('server' in source && !this.sentinel.historyChecks.noteHello(source.server, hello)) return;
     const master = this.sentinel.masters.get(hello.masterName);
     if (master === undefined || this.#isFromPredecessor(hello)) return;
     const { resolver } = this.sentinel;
     const sender = resolver.known(hello.host, hello.port);
     const known = master.peers.get(hello.runId);
     if (known !== undefined && sameAddress(known.address, sender)) {
-      this.#process(master, hello, known);
+      this.#takeFromPeer(known, hello, withIp(sender, known.address.ip), source);
       return;
     }
     // The configuration of a known sentinel does not wait for the look-up of its other name.
@@ -142,22 +145,56 @@ export class Hellos {
       if (resolved === null) {
         if (master.settings.authPass === '') this.sentinel.learnEpoch(hello.currentEpoch);
       } else if (peer !== undefined && sameAddress(peer.address, resolved))
-        this.#process(master, hello, peer);
-      else this.#admit(master, hello, resolved);
+        this.#takeFromPeer(peer, hello, resolved, source);
+      else this.#admit(master, hello, resolved, source);
     });
   }
 
-  #admit(master: MonitoredMaster, hello: Hello, sender: InstanceAddress): void {
-    const disputed = master.peers.get(hello.runId);
-    if (disputed !== undefined) disputed.undisputedSinceMs = this.sentinel.nowMs();
-    this.sentinel.senderChecks.check(master, hello, sender, (trust) => {
+  #takeFromPeer(peer: Peer, hello: Hello, sender: InstanceAddress, source: HelloSource): void {
+    if (peer.isCheckDue && 'server' in source) {
+      peer.isCheckDue = false;
+      this.#admit(peer.master, hello, sender, source);
+    }
+    this.#seekProof(peer, sender, source);
+    this.#process(peer.master, hello, peer);
+  }
+
+  #admit(master: MonitoredMaster, hello: Hello, sender: InstanceAddress, source: HelloSource): void {
+    const { peerLogins, senderChecks } = this.sentinel;
+    const admit = (shown: PeerTrust): void => {
+      // The servers show no port, and clients send their password to the sentinels that are listed.
+      const trust = peerLogins.isProtected ? 'unverified' : shown;
       const before = master.peers.get(hello.runId);
       if (before === undefined && trust !== 'verified' && !this.#hasRoomFor(master, sender))
         return this.#logLimit(master);
       const peer = this.#findOrAddPeer(master, hello, sender);
-      if (peer !== before || trust === 'verified') peer.trust = trust;
+      if (peer !== before || (peer.isDoubtful && trust !== 'unverified') || trust === 'verified')
+        this.#setTrust(peer, trust);
+      this.#seekProof(peer, sender, source);
       this.#process(master, hello, peer);
-    });
+    };
+    const disputed = master.peers.get(hello.runId);
+    if (disputed !== undefined) disputed.undisputedSinceMs = this.sentinel.nowMs();
+    if (this.#isFromSentinel(source)) admit('verified');
+    else if (disputed?.elector.reachable !== true || !peerLogins.isProved(disputed.link))
+      senderChecks.check(master, hello, sender, admit);
+  }
+
+  #isFromSentinel(source: HelloSource): boolean {
+    return 'user' in source && !source.user.noPassword && this.sentinel.peerLogins.isPeerUser(source.user);
+  }
+
+  #seekProof(peer: Peer, sender: InstanceAddress, source: HelloSource): void {
+    const { peerLogins } = this.sentinel;
+    if ('user' in source && peerLogins.isPeerUser(source.user))
+      peerLogins.accept(peer, sender, this.#isFromSentinel(source));
+    peerLogins.challenge(peer, sender);
+  }
+
+  #setTrust(peer: Peer, trust: PeerTrust): void {
+    const wasDoubtful = peer.isDoubtful;
+    peer.trust = trust;
+    if (peer.isDoubtful !== wasDoubtful) this.sentinel.store.save();
   }
 
   /** A sender at the address of a peer replaces that peer. */
@@ -178,7 +215,7 @@ export class Hellos {
     peer.lastHelloReceivedMs = this.sentinel.nowMs();
     const undisputedMs = peer.lastHelloReceivedMs - peer.undisputedSinceMs;
     if (peer.trust === 'probation' && undisputedMs >= PROBATION_HELLOS * this.#serverGapMs)
-      peer.trust = 'verified';
+      this.#setTrust(peer, 'verified');
     if (hello.configEpoch < master.configEpoch) return;
     const applies = (address: InstanceAddress): boolean =>
       this.sentinel.isWatched(master) &&

@@ -12,9 +12,10 @@ import { toNodeId, type NodeId } from '../failover/identity.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Network, Platform, Timer } from '../base/platform/platform.js';
+import type { Acl } from '../engine/server/acl/acl.js';
 import type { PubSub } from '../engine/server/pubsub.js';
 import { matchesGlob } from '../base/resp/glob.js';
-import { addressOf, announcedHost, type InstanceAddress } from './instances/address.js';
+import { addressOf, announcedHost, joinHostPort, type InstanceAddress } from './instances/address.js';
 import { AddressChecks } from './address-checks.js';
 import { DownQueries } from './failover/down-queries.js';
 import { InstanceScheduler, earlier } from './instance-scheduler.js';
@@ -49,6 +50,7 @@ import { Replica } from './instances/replica.js';
 import { ReportHandler } from './instances/report-handler.js';
 import { Resolver } from './instances/resolver.js';
 import { SenderChecks } from './sender-checks.js';
+import { PeerLogins } from './peer-logins.js';
 import { Scripts } from './scripts.js';
 import { MasterSwitcher } from './failover/master-switcher.js';
 import { Tilt, TILT_HEARTBEAT_MS } from './tilt.js';
@@ -61,6 +63,7 @@ export interface SentinelParts {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly pubsub: PubSub;
+  readonly acl: Acl;
   readonly writer: ConfigWriter;
   readonly periods: Periods;
   readonly configuration: SentinelConfiguration;
@@ -82,6 +85,7 @@ export class Sentinel implements InstanceWatcher {
   readonly network: Network;
   readonly log: Logger;
   readonly config: ServerConfig;
+  readonly acl: Acl;
   readonly options: SentinelOptions;
   readonly periods: Periods;
   readonly myId: NodeId;
@@ -104,6 +108,7 @@ export class Sentinel implements InstanceWatcher {
   readonly historyChecks: HistoryChecks = new HistoryChecks(this);
   readonly historyStore: HistoryStore = new HistoryStore(this);
   readonly senderChecks: SenderChecks = new SenderChecks(this);
+  readonly peerLogins: PeerLogins = new PeerLogins(this);
   readonly addressChecks: AddressChecks = new AddressChecks(this);
   readonly masterSwitcher: MasterSwitcher = new MasterSwitcher(this);
   readonly protocol: ExtendedProtocol = new ExtendedProtocol(this);
@@ -123,6 +128,7 @@ export class Sentinel implements InstanceWatcher {
     this.platform = platform;
     this.network = parts.network;
     this.config = parts.config;
+    this.acl = parts.acl;
     this.log = log;
     this.periods = periods;
     this.options = configuration.options;
@@ -291,6 +297,7 @@ export class Sentinel implements InstanceWatcher {
     if (instance.role === 'sentinel') {
       instance.asking = false;
       const epoch = instance.master.election.requestedEpoch;
+      this.peerLogins.challenge(instance, instance.address);
       this.protocol.identify(instance);
       if (epoch !== null && instance.master.election.awaits(instance.runId)) {
         this.downQueries.requestVote(instance, epoch);
@@ -325,14 +332,22 @@ export class Sentinel implements InstanceWatcher {
 
   helloReceived(instance: WatchedInstance, payload: string): void {
     if (payload === GROUP_CHANGED) this.reports.askAll(groupOf(instance));
-    else this.hellos.take(payload, instance.role === 'sentinel' ? null : instance);
+    else if (instance.role !== 'sentinel') this.hellos.take(payload, { server: instance });
   }
 
   #logPingProblem(instance: WatchedInstance, text: string): void {
     const code = text.slice(0, text.indexOf(' ') === -1 ? undefined : text.indexOf(' '));
+    const lacksProof = instance.role === 'sentinel' && this.peerLogins.withholdsPassword(instance.link);
+    // The proof of a new peer is on its way.
+    if (lacksProof && !instance.suspected) return;
     if (code !== instance.pingProblem) {
-      const { role, name } = instance.reference;
-      this.log.warning(`The reply of ${role} ${name} to PING is not acceptable: ${text}`);
+      const { role, name, host, port } = instance.reference;
+      this.log.warning(
+        lacksProof
+          ? `The sentinel ${name} at ${joinHostPort(host, port)} has not proved that it has this sentinel's password, so it is not sent there. ` +
+              'All sentinels need the same requirepass, or the same sentinel-user and sentinel-pass.'
+          : `The reply of ${role} ${name} to PING is not acceptable: ${text}`,
+      );
       instance.pingProblem = code;
     }
     if (code === 'BUSY' && instance.suspected && !instance.scriptKillSent) {

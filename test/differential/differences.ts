@@ -380,7 +380,7 @@ const SENTINEL: readonly Difference[] = [
     reason: 'They are extensions of Vedette.',
     subjects: named(
       "a sentinel's command",
-      'sentinel|ckfailover sentinel|forget sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
+      'sentinel|ckfailover sentinel|forget sentinel|history sentinel|prove sentinel|ranking sentinel|standing sentinel|stand-down',
     ),
   },
   {

@@ -523,6 +523,8 @@ export interface LogSinks {
 export interface Hashing {
   /** The SHA-256 of the bytes as 64 lower-case hexadecimal characters. For passwords. */
   sha256Hex(bytes: string): string;
+  /** A key of 64 hexadecimal characters, by scrypt. It blocks for tens of milliseconds, which slows the guessing of a password. */
+  scryptHex(password: string, salt: string): string;
   /** The 20 bytes of the SHA-1. For comparing datasets and naming scripts. */
   sha1(bytes: string | Buffer): Buffer;
   /** Begins the SHA-256 of bytes that arrive in pieces. For backups. */

@@ -9,6 +9,7 @@ import { failoverSubcommands } from './failover.js';
 import { flushSubcommands, globalSettingsSubcommands } from './global-settings.js';
 import { inspectionSubcommands } from './inspection.js';
 import { monitoringSubcommands } from './monitoring.js';
+import { proveSubcommand } from './prove.js';
 
 /** Declares the commands of `sentinel` for its server. */
 export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
@@ -19,11 +20,12 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
     ...flushSubcommands(sentinel),
     ...failoverSubcommands(sentinel),
     ...debuggingSubcommands(sentinel),
+    proveSubcommand(sentinel),
   ];
   return commandsAround(
     subcommands,
     () => [...sentinel.masters.keys()],
-    (hello) => sentinel.hellos.take(hello),
+    (hello, { user }) => sentinel.hellos.take(hello, { user }),
   );
 }
 
@@ -31,7 +33,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
 export function commandsAround(
   subcommands: readonly CommandSpec[],
   masterNames: () => readonly string[],
-  takeHello: (payload: string) => void,
+  takeHello: (payload: string, client: Client) => void,
 ): CommandSpec[] {
   return [
     {
@@ -63,12 +65,13 @@ export function commandsAround(
       group: 'pubsub',
       arity: 3,
       flags: ['pubsub', 'loading', 'stale', 'fast'],
-      handler: ({ reply }, request) => {
+      handler: (client, request) => {
+        const { reply } = client;
         if (request.text(1) !== HELLO_CHANNEL) {
           reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
           return;
         }
-        takeHello(request.text(2));
+        takeHello(request.text(2), client);
         reply.integer(1);
       },
     },

@@ -27,9 +27,10 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
     subcommand('slaves', writeReplicas),
     subcommand(
       'sentinels',
-      withMaster(sentinel, ({ reply }, master) =>
-        writeInstances(reply, sentinel, [...master.peers.values()]),
-      ),
+      withMaster(sentinel, ({ reply }, master) => {
+        const listed = [...master.peers.values()].filter((peer) => !sentinel.peerLogins.isUnlisted(peer));
+        writeInstances(reply, sentinel, listed);
+      }),
     ),
     subcommand('get-master-addr-by-name', (client, request) =>
       writeMasterAddress(client, sentinel, request.text(2)),

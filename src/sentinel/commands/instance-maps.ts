@@ -4,6 +4,7 @@ import { NO_EPOCH } from '../../failover/epoch.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import type { ReplySink } from '../../base/resp/reply-sink.js';
 import { MASTER_SETTINGS } from '../configuration/master-settings.js';
+import { joinHostPort } from '../instances/address.js';
 import type { WatchedInstance } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
@@ -83,7 +84,11 @@ function fieldsOf(sentinel: Sentinel, instance: WatchedInstance): Fields {
   }
   switch (instance.role) {
     case 'master':
-      pushAll(fields, [...masterFields(instance), ...durableFields(instance)]);
+      pushAll(fields, [
+        ...masterFields(instance),
+        ...unlistedFields(instance, sentinel),
+        ...durableFields(instance),
+      ]);
       break;
     case 'replica':
       pushAll(fields, [...replicaFields(instance), ...durableFields(instance)]);
@@ -93,6 +98,12 @@ function fieldsOf(sentinel: Sentinel, instance: WatchedInstance): Fields {
       break;
   }
   return fields;
+}
+
+function unlistedFields({ peers }: MonitoredMaster, { peerLogins }: Sentinel): Fields {
+  const unlisted = [...peers.values()].filter((peer) => peerLogins.isUnlisted(peer));
+  const addresses = unlisted.map(({ host, address }) => joinHostPort(host, address.port));
+  return addresses.length === 0 ? [] : [['unverified-sentinels', addresses.join()]];
 }
 
 function masterFields({ settings, configEpoch, replicas, peers, history }: MonitoredMaster): Fields {

@@ -5,7 +5,7 @@ import type { MonitoredMaster } from '../instances/master.js';
 import type { ServerInstance } from '../instances/server-instance.js';
 import type { Sentinel } from '../sentinel.js';
 import { GroupHistory } from './group-history.js';
-import { formatHistory, parseHistory, type SavedHistory } from './saved-history.js';
+import { formatHistory, HISTORY_PREFIX, parseHistory, type SavedHistory } from './saved-history.js';
 
 /** A write of its own comes late, so that it does not delay a vote. Any earlier write includes the change. */
 const SAVE_DELAY_MS = 1000;
@@ -55,7 +55,7 @@ export class HistoryStore {
 
   /** Takes the lines of the file, after the masters and their replicas have been restored. */
   restore(lines: readonly string[]): void {
-    for (const line of lines) {
+    for (const line of lines.filter((each) => each.startsWith(HISTORY_PREFIX))) {
       const saved = parseHistory(line);
       if (saved === null)
         this.sentinel.log.warning(`Ignored a malformed history line: ${line.slice(0, 200)}`);

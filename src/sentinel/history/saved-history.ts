@@ -6,6 +6,8 @@ import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { ANNOTATION } from '../../base/config/rewriter.js';
 
+export const HISTORY_PREFIX = `${ANNOTATION}history `;
+
 const KEYS = v.object({ total: v.number(), persistent: v.number() });
 const POSITION = { id: v.string(), offset: v.number() };
 const RECORD = v.object({
@@ -28,10 +30,10 @@ const SAVED_HISTORY = v.object({
 export type SavedHistory = v.InferOutput<typeof SAVED_HISTORY>;
 
 export function formatHistory(history: SavedHistory): string {
-  return ANNOTATION + JSON.stringify(history);
+  return HISTORY_PREFIX + JSON.stringify(history);
 }
 
 /** Null for a line that {@link formatHistory} has not written. */
 export function parseHistory(line: string): SavedHistory | null {
-  return parseJson(line.slice(ANNOTATION.length), SAVED_HISTORY);
+  return parseJson(line.slice(HISTORY_PREFIX.length), SAVED_HISTORY);
 }

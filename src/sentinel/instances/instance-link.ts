@@ -122,7 +122,6 @@ export class InstanceLink {
   #lastMessageMs: number;
   /** When a working command connection was last lost. */
   #brokenMs = -Infinity;
-  #acceptedMs = -Infinity;
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
@@ -165,12 +164,6 @@ export class InstanceLink {
   /** Whether all needed connections are established. */
   get isComplete(): boolean {
     return this.isUp && (!this.#parts.subscribes || this.#subscribed);
-  }
-
-  /** Whether a process has listened at the address since then. That of a busy server does, although it neither answers nor completes a TLS handshake. */
-  hasListenedSince(timeMs: number): boolean {
-    const isAccepted = this.isUp || this.#command.link?.isShakingHands === true;
-    return isAccepted || Math.max(this.#acceptedMs, this.#brokenMs) >= timeMs;
   }
 
   /** When the present subscription was opened; -Infinity while it is not confirmed. */
@@ -383,7 +376,6 @@ export class InstanceLink {
 
   #giveUpIfDead(channel: Channel, deadMs: number, nowMs: number): void {
     if (channel.link === null || nowMs < this.#channelDueMs(channel, deadMs)) return;
-    if (channel.link.isShakingHands) this.#acceptedMs = nowMs;
     channel.link.close();
     this.#lost(channel, null);
   }
@@ -403,7 +395,7 @@ export class InstanceLink {
   #openCommandLink(): void {
     const link = this.#open(this.#command, {
       onConnect: () => {
-        this.#acceptedMs = this.#command.sinceMs = this.#parts.clock.monotonicMs();
+        this.#command.sinceMs = this.#parts.clock.monotonicMs();
         this.refusals.accepted();
         for (const owner of this.owners) owner.linkUp();
         this.#notifyOwners();

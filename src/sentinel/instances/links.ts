@@ -19,6 +19,7 @@ export type LinkContext = Pick<
   | 'myId'
   | 'network'
   | 'options'
+  | 'peerLogins'
   | 'periods'
   | 'platform'
   | 'resolver'
@@ -39,7 +40,9 @@ export class Links {
       const peer = master.peers.get(runId);
       if (peer !== undefined && sameAddress(peer.address, address)) return peer.link;
     }
-    return this.#open(address, settings, { subscribes: false, credentials: () => this.#peerAuth() });
+    const credentials = (): readonly string[] | null => this.sentinel.peerLogins.credentialsFor(link);
+    const link = this.#open(address, settings, { subscribes: false, credentials });
+    return link;
   }
 
   /** Reconnects to a master and its replicas after a change of credentials. */
@@ -79,13 +82,6 @@ export class Links {
       masterCount: () => this.sentinel.masters.size,
       clientName: clientNameOf(myId),
     });
-  }
-
-  #peerAuth(): readonly string[] | null {
-    const { sentinelUser, sentinelPass } = this.sentinel.options;
-    if (sentinelPass !== '') return sentinelUser === '' ? [sentinelPass] : [sentinelUser, sentinelPass];
-    const own = this.sentinel.config.values.requirepass;
-    return own === '' ? null : [own];
   }
 }
 

@@ -14,7 +14,8 @@ import type { MonitoredMaster } from './master.js';
 export type Protocol = Elector['protocol'];
 
 /**
- * `verified`: a server has shown the sentinel's connection. `unverified`: that check was not possible (sender-checks.ts). `assumed`: it is
+ * `verified`: the sentinel has proved a password (peer-logins.ts), or if sentinels need none, a server has shown its connection
+ * (sender-checks.ts). `unverified`: that evidence is missing. `assumed`: it is
  * from the configuration file, or from a time without `auth-pass`. `probation`: a server has shown the connection, but from another
  * address, as behind a NAT. If the id is stolen, its owner's hellos contradict the address soon; otherwise the sentinel becomes verified.
  */
@@ -27,6 +28,8 @@ export class Peer extends Instance {
 
   protocol: Protocol = 'unknown';
   trust: PeerTrust = 'assumed';
+  /** It was unverified before this sentinel restarted, and the servers have not been asked since. */
+  isCheckDue = false;
   /** Since when no hello has named another address for its id. */
   undisputedSinceMs: number;
   lastHelloReceivedMs: number;

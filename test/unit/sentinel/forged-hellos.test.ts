@@ -314,3 +314,38 @@ describe.each([undefined, 'default', 'client'])("the servers' login with the use
     expect(await watch(group)).toEqual({ monitored: 3, isResolved: true });
   });
 });
+
+test.each(Object.entries(RIGHTS))(
+  'a sentinel that %s does not believe a saved false sentinel after a restart while all servers stall',
+  (_title, rights) => {
+    const group = new Deployment(rights);
+    const { falseSentinel, falseMaster } = group;
+    const hello = `${falseSentinel.host},${SENTINEL_PORT},${FORGED_ID},7,${MASTER_NAME},${falseMaster.host},${SERVER_PORT},7`;
+    const publish = (): void => {
+      for (let count = 0; count < 30; count++) {
+        group.advance(500);
+        group.call('sentinel-1', 'PUBLISH', CHANNEL, hello);
+      }
+    };
+    for (const name of ['server-1', 'server-2']) group.pause(name);
+    publish();
+    group.kill('sentinel-1');
+    group.restart('sentinel-1');
+    expect(group.sentinel('sentinel-1').masters.get(MASTER_NAME)!.peers.size).toBe(3);
+    publish();
+    expect(falseMaster.received).toEqual([]);
+  },
+);
+
+test("a false sentinel does not get the servers' password while all servers are down", () => {
+  const group = new Deployment(RIGHTS['may not list clients']);
+  const { falseSentinel, falseMaster } = group;
+  const hello = `${falseSentinel.host},${SENTINEL_PORT},${FORGED_ID},7,${MASTER_NAME},${falseMaster.host},${SERVER_PORT},7`;
+  for (const name of ['server-1', 'server-2']) group.kill(name);
+  for (let count = 0; count < 30; count++) {
+    group.advance(500);
+    group.call('sentinel-1', 'PUBLISH', CHANNEL, hello);
+  }
+  expect(group.peersOf('sentinel-1')).toHaveLength(3);
+  expect(falseMaster.received).toEqual([]);
+});

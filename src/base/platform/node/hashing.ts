@@ -1,13 +1,18 @@
 /** Digests by Node's crypto module. They depend only on their input, so the virtual platform uses them too. */
-import { createHash } from 'node:crypto';
+import { createHash, scryptSync } from 'node:crypto';
 import type { Digest, Hashing } from '../platform.js';
 
 /** Node.js accepts less than 2 GiB in one call. */
 const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
+const KEY_BYTES = 32;
 
 export class NodeHashing implements Hashing {
   sha256Hex(bytes: string): string {
     return createHash('sha256').update(bytes, 'latin1').digest('hex');
+  }
+
+  scryptHex(password: string, salt: string): string {
+    return scryptSync(password, salt, KEY_BYTES).toString('hex');
   }
 
   sha256(): Digest {

@@ -14,7 +14,7 @@ import {
   type Election,
 } from './election.js';
 import { holdAt } from './guards.js';
-import { isLocalReplica, isPingRefused, isReached, viewOf } from './sentinel-views.js';
+import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
 import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, refusesPing } from './writes.js';
 
@@ -98,7 +98,7 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
           (voter === sentinel || (reached.has(voter.id) && !hasOtherAddress(voter, view))) && isVoting(voter),
       )
     : [];
-  const votes = { known: view.sentinels.length + 1, working: supporters.length, needed: votesNeeded(view) };
+  const votes = { known: knownSentinelCount(view), working: supporters.length, needed: votesNeeded(view) };
   const isOurs = isVedette(sentinel);
   const refusals = new Map<string, string | null>();
   const facts = replicas.map((replica): ReplicaFacts => {
@@ -197,8 +197,8 @@ function stockFacts(facts: ReplicaFacts): ReplicaFacts {
 }
 
 /** Each sentinel counts the majority of those that it knows. */
-function votesNeeded({ fields, sentinels }: SentinelView): number {
-  return Math.max(numberIn(fields, 'quorum') ?? 1, majorityOf(sentinels.length + 1));
+function votesNeeded(view: SentinelView): number {
+  return Math.max(numberIn(view.fields, 'quorum') ?? 1, majorityOf(knownSentinelCount(view)));
 }
 
 /** Null if the sentinel would take part in a failover of that master. */

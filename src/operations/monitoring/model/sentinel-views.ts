@@ -24,6 +24,16 @@ export function fieldsFor(
   return [fields, ...replicas, ...sentinels].find((each) => addressIn(each) === address);
 }
 
+/** The addresses of the sentinels that a sentinel counts, but does not list, because they have not proved its password. */
+export function unverifiedSentinels({ fields }: SentinelView): string[] {
+  return fields.get('unverified-sentinels')?.split(',') ?? [];
+}
+
+/** The sentinel itself included. */
+export function knownSentinelCount(view: SentinelView): number {
+  return view.sentinels.length + unverifiedSentinels(view).length + 1;
+}
+
 export function flagsOf(fields: Fields): string[] {
   return (fields.get('flags') ?? '').split(',');
 }

@@ -99,28 +99,3 @@ it.each([
     expect(link.nextDueMs()! - machine.clock.monotonicMs()).toBeCloseTo(patienceMs);
   },
 );
-
-it.each([
-  { remoteAddress: '', isListening: false },
-  { remoteAddress: '10.0.0.1', isListening: true },
-])(
-  'a server without a TLS handshake counts as listening: $isListening, if the peer of its connection is "$remoteAddress"',
-  ({ remoteAddress, isListening }) => {
-    const world = new VirtualWorld();
-    const machine = world.createProcess('sentinel');
-    const connect = () => ({ isTls: true, remoteAddress, destroy: () => undefined });
-    const link = new InstanceLink(
-      { host: '10.0.0.1', ip: '10.0.0.1', port: 6379 },
-      { ...partsOf(machine, true, true), network: { connect } as unknown as LinkParts['network'] },
-    );
-    link.owners.add(ownerWith(1000));
-    const seen = new Set<boolean>();
-    for (let step = 0; step < 400; step++) {
-      world.advance(100);
-      const nowMs = machine.clock.monotonicMs();
-      link.runDue(nowMs);
-      if (step > 50) seen.add(link.hasListenedSince(nowMs - 2000));
-    }
-    expect([...seen]).toEqual([isListening]);
-  },
-);

@@ -14,6 +14,7 @@ import {
   type Rule,
   type Scene,
 } from '../findings/rule.js';
+import { unverifiedSentinels } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
 import { effectsOfSentinels, sentinelGroups, watchersOf } from './watchers.js';
 
@@ -21,6 +22,7 @@ export const SENTINEL_LOGIN_DIAGNOSES: readonly Rule[] = [
   refusedSentinels,
   missingPermissions,
   refusedPeers,
+  unverifiedPeers,
   refusedVoteRequests,
 ];
 
@@ -151,6 +153,44 @@ function* refusedPeers(scene: Scene): Iterable<Observation> {
       ),
       setting: 'sentinel-pass',
       explains: [...effectsOfSentinels(refusing, group), ...effectsAt(refusing, 'no-access', 'unchecked')],
+    };
+  }
+}
+
+/** Nobody lists them, so they are not asked. */
+function* unverifiedPeers(scene: Scene): Iterable<Observation> {
+  for (const group of sentinelGroups(scene)) {
+    const listed = addressesOf(group.voters);
+    const reports = watchersOf(group).flatMap(({ sentinel, view }) =>
+      unverifiedSentinels(view)
+        .filter((address) => !listed.includes(address))
+        .map((address) => ({ sentinel, address })),
+    );
+    if (reports.length === 0) continue;
+    const sentinels = [...new Set(reports.map(({ sentinel }) => sentinel))];
+    const addresses = [...new Set(reports.map(({ address }) => address))];
+    yield {
+      code: 'passwords-differ',
+      severity: 'advice',
+      title: `${enumerated(addresses)} ${addresses.length === 1 ? 'has' : 'have'} not proved the sentinel-pass of the others`,
+      members: addressesOf(sentinels),
+      reason:
+        'A hello message names each of these addresses, so it counts towards the majority. ' +
+        'The sentinel there has another password, cannot be reached, or does not exist.',
+      evidence: reports.map(({ sentinel, address }) =>
+        fact(`${sentinel.address} has verified ${address}`, false, 'SENTINEL MASTER'),
+      ),
+      commands: [
+        advice(
+          'Give all sentinels the same requirepass, or a sentinel-user and sentinel-pass that all accept.',
+        ),
+        advice(
+          `If there is no such sentinel, deny applications the channel ${HELLO_CHANNEL}, and send this to one sentinel at a time:`,
+        ),
+        ...sentinels.map((sentinel) => scene.shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+      ],
+      setting: 'sentinel-pass',
+      explains: group.votes.working < group.votes.needed ? failoverEffects(group) : [],
     };
   }
 }

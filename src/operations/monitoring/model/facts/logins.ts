@@ -1,6 +1,6 @@
 /** Facts about the logins between instances. Pure. */
 import { addressIn } from '../../reading/member-text.js';
-import { fieldsFor, isPingRefused, isReached, viewOf } from '../sentinel-views.js';
+import { fieldsFor, isPingRefused, isReached, unverifiedSentinels, viewOf } from '../sentinel-views.js';
 import { settingOf, type Group, type Peer, type Server } from '../topology.js';
 import { refusesPing } from '../writes.js';
 import { fact, type Fact } from './fact.js';
@@ -50,7 +50,10 @@ export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group,
 
 export function peerLogin(sentinel: Peer, name: string, other: Peer): Fact {
   const claim = `${other.address} accepts the login of ${sentinel.address}`;
-  const fields = viewOf(sentinel, name)?.sentinels.find((each) => each.get('runid') === other.id);
+  const view = viewOf(sentinel, name);
+  if (view !== undefined && unverifiedSentinels(view).includes(other.address))
+    return fact(claim, false, "it has not proved that it has the sentinel's password");
+  const fields = view?.sentinels.find((each) => each.get('runid') === other.id);
   if (fields === undefined) return fact(claim, null, 'they do not know each other');
   if (isPingRefused(fields)) return fact(claim, false, 'the sentinel gets only errors for PING');
   return isReached(fields)

@@ -1,0 +1,161 @@
+/**
+ * Sends the sentinels' password only to an address whose owner has shown that it has the password already. Anybody who may publish
+ * can name an address in a hello, and the servers' lists of clients prove no port.
+ *
+ * A Vedette sentinel answers a challenge with digests that cover its id and the address that it announces, so a relay gains nothing.
+ * If sentinels need no password, its proof of the servers' password verifies it. Redis's sentinels answer no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
+ */
+import { DEFAULT_USER } from '../engine/server/acl/acl.js';
+import type { User } from '../engine/server/acl/user.js';
+import { NOTHING } from './configuration/persistent-state.js';
+import { isAddress, type InstanceAddress } from './instances/address.js';
+import type { InstanceLink } from './instances/instance-link.js';
+import type { Peer } from './instances/peer.js';
+import type { Sentinel } from './sentinel.js';
+
+const NONCE_LENGTH = 32;
+/** Each one costs a derivation of its key. */
+const MAX_PASSWORDS = 5;
+const KEY_SALT = 'vedette sentinel challenge';
+
+export type PeerLoginContext = Pick<
+  Sentinel,
+  | 'acl'
+  | 'announcedPort'
+  | 'config'
+  | 'isWatched'
+  | 'masters'
+  | 'mistakes'
+  | 'myId'
+  | 'options'
+  | 'platform'
+  | 'store'
+>;
+
+export interface Challenge {
+  readonly masterName: string;
+  readonly user: string;
+  readonly host: string;
+  readonly port: number;
+  readonly nonce: string;
+}
+
+export class PeerLogins {
+  /** The host whose owner has proved the password. A link follows its name to other machines, so the proof of an IP address may lapse. */
+  readonly #provedHosts = new WeakMap<InstanceLink, string>();
+  /** By the SHA-256 of the password. */
+  readonly #keys = new Map<string, string>();
+
+  constructor(private readonly sentinel: PeerLoginContext) {}
+
+  /** Clients need a password here, and send it to the sentinels that this one names. */
+  get isProtected(): boolean {
+    return this.#password !== '' && !this.sentinel.acl.defaultUser.isOpen;
+  }
+
+  get #user(): string {
+    const { sentinelUser, sentinelPass } = this.sentinel.options;
+    return sentinelUser === '' || sentinelPass === '' ? DEFAULT_USER : sentinelUser;
+  }
+
+  get #password(): string {
+    return this.sentinel.options.sentinelPass || this.sentinel.config.values.requirepass;
+  }
+
+  /** The arguments of AUTH on a link to a peer; null if there is no password, or no proof. */
+  credentialsFor(link: InstanceLink): readonly string[] | null {
+    if (this.#password === '' || !this.isProved(link)) return null;
+    return this.#user === DEFAULT_USER ? [this.#password] : [this.#user, this.#password];
+  }
+
+  isProved(link: InstanceLink): boolean {
+    const host = this.#provedHosts.get(link);
+    return host !== undefined && isAddress(link.address, host, link.address.port);
+  }
+
+  isUnlisted(peer: Peer): boolean {
+    return peer.isDoubtful && this.isProtected;
+  }
+
+  withholdsPassword(link: InstanceLink): boolean {
+    return this.#password !== '' && !this.isProved(link);
+  }
+
+  /** Whether a client that is logged in as this user could itself log in at the other sentinels. */
+  isPeerUser(user: User): boolean {
+    return this.#password !== '' && user.name === this.#user;
+  }
+
+  /**
+   * Asks a peer for its proof, if one is missing.
+   * @param claimed the address of its hello, which may be another name for the same machine
+   */
+  challenge(peer: Peer, claimed: InstanceAddress): void {
+    const { link, runId, master } = peer;
+    const isVerifiable = peer.isDoubtful && master.settings.authPass !== '';
+    if (!(isVerifiable || this.#needsProof(peer)) || link.isOverloaded) return;
+    const { random, hash } = this.sentinel.platform;
+    const { host, port } = claimed;
+    const challenge = {
+      masterName: master.name,
+      user: this.#user,
+      host,
+      port,
+      nonce: random.hex(NONCE_LENGTH),
+    };
+    const words = ['PROVE', master.name, challenge.user, host, String(port), challenge.nonce];
+    peer.send('SENTINEL', words, NOTHING, (reply) => {
+      if (!Array.isArray(reply) || peer.link !== link || !this.sentinel.isWatched(peer)) return;
+      const proves = (password: string): boolean =>
+        password !== '' && reply.includes(this.#digestOf(hash.sha256Hex(password), runId, challenge));
+      if (proves(this.#password)) this.accept(peer, claimed, true);
+      else if (!this.isProtected && proves(master.settings.authPass)) this.#verify(peer, claimed);
+    });
+  }
+
+  /** The reply to another sentinel's challenge; null if it is about an address that this sentinel does not announce. */
+  answer(challenge: Challenge): string[] | null {
+    const { acl, announcedPort, masters, mistakes, myId, options, platform } = this.sentinel;
+    const isOwnHost = challenge.host === options.announceIp || mistakes.hasAnnounced(challenge.host);
+    if (!isOwnHost || challenge.port !== announcedPort) return null;
+    const own = [this.#password, masters.get(challenge.masterName)?.settings.authPass ?? '']
+      .filter((password) => password !== '')
+      .map((password) => platform.hash.sha256Hex(password));
+    const accepted = challenge.user === this.#user ? (acl.find(challenge.user)?.passwords ?? []) : [];
+    return [...new Set([...own, ...accepted])]
+      .slice(0, MAX_PASSWORDS)
+      .map((passwordHash) => this.#digestOf(passwordHash, myId, challenge));
+  }
+
+  /**
+   * Logs in at a peer from now on.
+   * @param hasPassword false if the evidence is only that it could read the password here, which makes it no sentinel
+   */
+  accept(peer: Peer, claimed: InstanceAddress, hasPassword: boolean): void {
+    const { link } = peer;
+    if (!this.#needsProof(peer)) return;
+    if (hasPassword) this.#verify(peer, claimed);
+    if (this.isProved(link)) return;
+    link.target.rename(claimed.host);
+    this.#provedHosts.set(link, claimed.host);
+    link.reconnect(0);
+  }
+
+  #verify(peer: Peer, claimed: InstanceAddress): void {
+    if (peer.isDoubtful) this.sentinel.store.save();
+    peer.address = claimed;
+    peer.trust = 'verified';
+  }
+
+  #needsProof({ link, isDoubtful }: Peer): boolean {
+    return this.#password !== '' && (isDoubtful || !this.isProved(link));
+  }
+
+  /** Anybody can ask for a digest. The key is expensive to derive, so that guessing the password is no faster than with AUTH. */
+  #digestOf(passwordHash: string, id: string, { masterName, user, host, port, nonce }: Challenge): string {
+    const { hash } = this.sentinel.platform;
+    const key = this.#keys.get(passwordHash) ?? hash.scryptHex(passwordHash, KEY_SALT);
+    this.#keys.set(passwordHash, key);
+    return hash.sha256Hex(JSON.stringify([id, masterName, user, host, port, nonce, key]));
+  }
+}

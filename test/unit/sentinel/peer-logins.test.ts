@@ -1,0 +1,118 @@
+/** Sentinels that have the servers' password as their own, and an application that may publish hellos. */
+import { describe, expect, test } from 'vitest';
+import { bulk, ScriptedInstance } from '../../support/scripted-instance.js';
+import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
+
+const CHANNEL = '__sentinel__:hello';
+const SECRET = 'shared-secret';
+const LOGIN = ['AUTH', SECRET];
+const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+const FORGED_ID = 'f'.repeat(40);
+
+class Deployment extends SentinelWorld {
+  readonly stranger = new ScriptedInstance(this.virtualWorld, 'stranger', SENTINEL_PORT, () => '-NOAUTH\r\n');
+
+  constructor(sentinelRights: string) {
+    super();
+    for (const [name, master] of [
+      ['server-1', null],
+      ['server-2', 'server-1'],
+    ] as const)
+      this.startServer(name, master, [`user sentinel on >${SECRET} &* ${sentinelRights}`]);
+    const lines = [
+      `sentinel auth-user ${MASTER_NAME} sentinel`,
+      `sentinel auth-pass ${MASTER_NAME} ${SECRET}`,
+    ];
+    for (const name of SENTINELS) this.startSentinel(name, { lines: [...lines, `requirepass ${SECRET}`] });
+    this.until(() => SENTINELS.every((name) => this.listedAt(name).length === 2));
+  }
+
+  helloOf(id: string): string {
+    return `${this.stranger.host},${SENTINEL_PORT},${id},0,${MASTER_NAME},${this.address('server-1')},${SERVER_PORT},0`;
+  }
+
+  forge(id: string): void {
+    for (let count = 0; count < 20; count++) {
+      this.call('server-1', 'PUBLISH', CHANNEL, this.helloOf(id));
+      this.advance(400);
+    }
+  }
+
+  /** The machines of the sentinels that clients are told of. */
+  listedAt(name: string): string[] {
+    const reply = this.callInOrder(name, [LOGIN, ['SENTINEL', 'SENTINELS', MASTER_NAME]]) as string[][];
+    const hosts = reply.map((fields) => fields[fields.indexOf('ip') + 1]);
+    return hosts.map((host) => (host === this.stranger.host ? 'stranger' : this.nameOf(host))).sort();
+  }
+}
+
+describe.each(['+@all', '+@all -client|list'])('sentinels with the rules %s at the servers', (rights) => {
+  test('neither log in at a stranger nor list it, whatever id it claims, also after a restart', () => {
+    const group = new Deployment(rights);
+    const realId = group.sentinel('sentinel-2').myId;
+    const ids = [FORGED_ID, realId, realId.slice(0, 8).padEnd(40, 'f')];
+    for (const id of ids) group.forge(id);
+    group.kill('sentinel-1');
+    group.restart('sentinel-1');
+    group.advance(50);
+    expect(group.listedAt('sentinel-1')).toEqual(['sentinel-2', 'sentinel-3']);
+    group.kill('sentinel-2');
+    for (const id of ids) group.forge(id);
+    expect(group.listedAt('sentinel-1')).not.toContain('stranger');
+    expect(group.stranger.commands('SENTINEL')).not.toEqual([]);
+    expect(group.stranger.commands('AUTH')).toEqual([]);
+  });
+
+  test('fail over after all have restarted', () => {
+    const group = new Deployment(rights);
+    for (const name of SENTINELS) group.kill(name);
+    for (const name of SENTINELS) group.restart(name);
+    group.advance(1000);
+    group.kill('server-1');
+    const named = (): unknown =>
+      group.callInOrder('sentinel-1', [LOGIN, ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', MASTER_NAME]]);
+    group.advance(10_000);
+    expect(named()).toEqual([group.address('server-2'), String(SERVER_PORT)]);
+  });
+});
+
+test('a stranger gains nothing by passing the challenge on to a real sentinel', () => {
+  const group = new Deployment('+@all -client|list');
+  const realId = group.sentinel('sentinel-2').myId;
+  const { peerLogins } = group.sentinel('sentinel-2');
+  group.stranger.script = ([, subcommand, masterName, user, host, port, nonce]) => {
+    if (subcommand !== 'PROVE') return '-NOAUTH\r\n';
+    const challenge = { masterName, user, host, port: Number(port), nonce };
+    expect(peerLogins.answer(challenge)).toBeNull();
+    const digests = peerLogins.answer({ ...challenge, host: group.address('sentinel-2') })!;
+    return `*${digests.length}\r\n${digests.map(bulk).join('')}`;
+  };
+  group.kill('sentinel-2');
+  group.forge(realId);
+  expect(group.stranger.received.filter(({ args }) => args[1] === 'PROVE')).not.toEqual([]);
+  expect(group.stranger.commands('AUTH')).toEqual([]);
+});
+
+test("a sentinel that answers no challenge, as Redis's, gets the password once it has logged in with it", () => {
+  const group = new Deployment('+@all');
+  group.callInOrder('sentinel-1', [LOGIN, ['PUBLISH', CHANNEL, group.helloOf(FORGED_ID)]]);
+  group.advance(100);
+  expect(group.stranger.commands('AUTH').map(({ args }) => args)).toEqual([LOGIN]);
+  expect(group.listedAt('sentinel-1')).toContain('stranger');
+});
+
+test('the hello of another user of the sentinel proves nothing', () => {
+  const group = new Deployment('+@all -client|list');
+  group.callInOrder('sentinel-1', [LOGIN, ['ACL', 'SETUSER', 'app', 'on', '>app', '&*', '+@pubsub']]);
+  group.advance(1000);
+  group.callInOrder('sentinel-1', [
+    ['AUTH', 'app', 'app'],
+    ['PUBLISH', CHANNEL, group.helloOf(FORGED_ID)],
+  ]);
+  group.advance(10_000);
+  expect(group.stranger.commands('AUTH')).toEqual([]);
+  expect(group.callInOrder('sentinel-1', [LOGIN, ['SENTINEL', 'MASTER', MASTER_NAME]])).toEqual(
+    expect.arrayContaining(['unverified-sentinels', `${group.stranger.host}:${SENTINEL_PORT}`]),
+  );
+  expect(group.linesOf('sentinel-1').join()).toContain('has not proved');
+});
