@@ -98,14 +98,14 @@ class Guide {
   /** A client that writes until the end of the test. */
   writer(): SteadyWriter {
     const seeds = [7000, 7001, 7002].map((port) => ({ host: '127.0.0.1', port: this.port(port) }));
-    const writer = new SteadyWriter(new Cluster(seeds, { redisOptions: { password: 'secret' } }));
+    const writer = new SteadyWriter(new Cluster(seeds));
     stops.unshift(() => writer.close());
     return writer;
   }
 
   /** A command of the test, not of the guide. It runs in this process, because most of the time goes into starting processes. */
   async cli(port: number, command: string): Promise<string> {
-    const words = this.translate(`-a secret -p ${port} ${command}`).trim().split(' ');
+    const words = this.translate(`-p ${port} ${command}`).trim().split(' ');
     return (await runVedetteCli(words)).output;
   }
 
@@ -157,7 +157,7 @@ async function interruptMove(guide: Guide): Promise<void> {
   await guide.cli(7001, 'MSET {c}1 1 {c}2 2');
   await guide.cli(7002, `CLUSTER SETSLOT 7365 IMPORTING ${source}`);
   await guide.cli(7001, `CLUSTER SETSLOT 7365 MIGRATING ${target}`);
-  expect(await guide.cli(7001, 'MIGRATE 127.0.0.1 7002 c 0 5000 AUTH secret')).toBe('OK\n');
+  expect(await guide.cli(7001, 'MIGRATE 127.0.0.1 7002 c 0 5000')).toBe('OK\n');
   for (const port of masters) guide.kill(port);
   for (const port of replicas) await guide.cli(port, 'CLUSTER FAILOVER TAKEOVER');
   for (const port of masters) await guide.run(`vedette-server conf/cluster/${port}.conf`);
@@ -188,7 +188,7 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
 
     await guide.run(startNodes);
     await waitUntil(platform, 20_000, async () => {
-      const pong = await guide.run('vedette-cli -a secret -p 7005 PING');
+      const pong = await guide.run('vedette-cli -p 7005 PING');
       return pong === 'PONG\n' ? null : pong;
     });
     expect(await guide.run(create)).toContain('[OK] All 16384 slots covered.');
@@ -198,7 +198,7 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     expect(seen).toContain('cluster_known_nodes:6');
 
     expect(await guide.run(write)).toBe('OK\nAnn\n42\n8106\n');
-    const refused = await guide.run('vedette-cli -c -a secret -p 7000 MSET user1:name Ann user1:age 42');
+    const refused = await guide.run('vedette-cli -c -p 7000 MSET user1:name Ann user1:age 42');
     expect(refused).toContain('CROSSSLOT');
 
     const writer = guide.writer();
@@ -230,12 +230,10 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
       await guide.agreed(6);
       await interruptMove(guide);
       expect(await guide.run(repair!)).toContain('>>> Case 1: Moving slot 7365');
-      await guide.run(
-        'vedette-cli -a secret --cluster call 127.0.0.1:7000 CONFIG SET cluster-election-delay fast',
-      );
+      await guide.run('vedette-cli --cluster call 127.0.0.1:7000 CONFIG SET cluster-election-delay fast');
     }
     expect(await writer.lostWrites()).toEqual([]);
-    expect(await guide.run('vedette-cli -c -a secret -p 7002 GET {user1}:age')).toBe('42\n');
+    expect(await guide.run('vedette-cli -c -p 7002 GET {user1}:age')).toBe('42\n');
     // The command runs until it is interrupted, and a busy machine needs some seconds to start it.
     await expect
       .poll(() => guide.run(`timeout 5 ${follow!.trim()} || true`), { timeout: 90_000 })

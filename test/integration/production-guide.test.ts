@@ -16,7 +16,9 @@ const project = new GuideProject();
 afterAll(() => project.remove());
 
 function linesOf(name: string): string[] {
-  const lines = readFileSync(`${ROOT}/conf/recommended/${name}.conf`, 'utf8').split('\n');
+  const lines = readFileSync(`${ROOT}/conf/recommended/${name}.conf`, 'utf8')
+    .replaceAll('<your password>', 'secret')
+    .split('\n');
   return lines.filter((line) => !PLACE.test(line));
 }
 
