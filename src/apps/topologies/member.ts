@@ -66,7 +66,7 @@ const CONNECTION_TIMEOUT_MS = 2000;
 /** On an overloaded machine a healthy process may get no CPU time for seconds. */
 const CALL_TIMEOUT_MS = 10_000;
 export const CONFIGURATION_FILE = 'member.conf';
-const CONFIGURATION_MODE = 0o644;
+const CONFIGURATION_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;
 export const LOG_FILE = 'member.log';
 

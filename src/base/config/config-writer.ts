@@ -6,6 +6,7 @@
  * crash it has either the old or the new content. `Disk.replaceFile` ensures this even if the file is a mount point.
  */
 
+import { modeForReplacing } from '../platform/file-modes.js';
 import { textOfReplacedFile } from '../platform/in-place-replacement.js';
 import type { Disk } from '../platform/platform.js';
 import { toLowerAscii } from '../resp/ascii.js';
@@ -25,7 +26,6 @@ export type WritableDisk = Pick<
 /** Called with null when the file is on disk, or with the system's error text. */
 export type RewriteCallback = (problem: string | null) => void;
 
-const DEFAULT_MODE = 0o644;
 
 /** First words of lines that are not in the table of directives. */
 const OTHER_OPTIONS: ReadonlySet<string> = new Set(['include', 'rename-command', 'user', 'loadmodule']);
@@ -115,7 +115,7 @@ export class ConfigWriter {
       const { old, isDurable: isRight, problem } = this.readText(path);
       if (problem !== null) return problem;
       const newText = composeConfigText(this.config, old, force);
-      if (newText !== old || !isRight) this.disk.replaceFileSync(path, bytesOf(newText), this.modeOf(path));
+      if (newText !== old || !isRight) this.disk.replaceFileSync(path, bytesOf(newText), modeForReplacing(this.disk, path));
       this.isWriteRequired = false;
       return null;
     } catch (error) {
@@ -168,7 +168,7 @@ export class ConfigWriter {
       this.finish(null);
       return;
     }
-    this.disk.replaceFile(path, bytesOf(newText), this.modeOf(path), (error) => {
+    this.disk.replaceFile(path, bytesOf(newText), modeForReplacing(this.disk, path), (error) => {
       this.isWriteRequired = error !== null;
       this.finish(error === null ? null : systemErrorText(error));
     });
@@ -198,12 +198,6 @@ export class ConfigWriter {
     for (const callback of callbacks) callback(problem);
     // A callback may already have started the next write.
     if (this.writing === null) this.writeNext();
-  }
-
-  /** Keeps the file's mode, because an operator may have restricted access to the passwords in it. */
-  private modeOf(path: string): number {
-    const status = this.disk.statusSync(path);
-    return status === null ? DEFAULT_MODE : status.mode & 0o777;
   }
 }
 

@@ -314,6 +314,10 @@ export type OpenMode = 'read' | 'create' | 'write' | 'append';
  * Files. A running server uses the callback forms, because it must not wait for a disk. The `Sync` forms are for the
  * start (before there are clients), for commands like SAVE that block by definition, and for exits.
  */
+export interface FileLock {
+  release(): void;
+}
+
 export interface Disk {
   open(
     path: string,
@@ -342,7 +346,7 @@ export interface Disk {
     callback: (error: NodeJS.ErrnoException | null) => void,
   ): void;
 
-  /** As {@link open}, synchronously. @param permissions those of a new file, where the disk has any */
+  /** As {@link open}, synchronously. @param permissions those of a file that is created, whatever the umask is; by default it is private */
   openSync(path: string, mode: OpenMode, permissions?: number): FileHandle;
   readFileSync(path: string): Buffer;
   /** As {@link replaceFile}, synchronously. */
@@ -374,6 +378,8 @@ export interface Disk {
   /** Null if there is no such file. A disk without a clock lacks this method. */
   timesSync?(path: string): FileTimes | null;
   isWritableSync(path: string): boolean;
+  /** Locks a file, which is created, until the process ends. Only a real disk can. */
+  lockSync?(path: string): FileLock | 'taken' | 'unsupported';
   /** Absolute form of a path, relative to the working directory. */
   absolutePath(path: string): string;
 }

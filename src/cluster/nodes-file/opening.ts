@@ -3,6 +3,7 @@
  *
  * This comes before the dataset is loaded, because the node's role decides how it is loaded.
  */
+import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { ConfigValues } from '../../base/config/directives/index.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
 import type { Logger } from '../../base/log/logger.js';
@@ -17,7 +18,6 @@ import { ClusterView } from '../view/cluster-view.js';
 import { BUS_PORT_OFFSET, CorruptNodesFile, formatNodesFile, parseNodesFile } from './codec.js';
 
 const ID_LENGTH = 40;
-const FILE_MODE = 0o644;
 const LAST_PORT = 65_535;
 
 /** The cluster node cannot start; the message is for the log. */
@@ -63,7 +63,7 @@ export function openNodes(platform: Platform, config: ServerConfig, log: Logger)
   config.follow(ANNOUNCED, (announced) => announce(view, announced, busPort));
   if (text === '') {
     try {
-      platform.disk.replaceFileSync(path, Buffer.from(formatNodesFile(view), 'latin1'), FILE_MODE);
+      platform.disk.replaceFileSync(path, Buffer.from(formatNodesFile(view), 'latin1'), modeForReplacing(platform.disk, path));
     } catch (error) {
       throw new ClusterStartError(`Fatal: can't update cluster config file. (${systemErrorText(error)})`);
     }

@@ -8,11 +8,11 @@
  * A write with its fsync takes longer than the rest of a slot's migration, and a resharding migrates thousands of
  * slots. So changes that nothing waits for are written a little later, many at once, or with the next urgent one.
  */
+import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Disk, Timer, Timers } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 
-const FILE_MODE = 0o644;
 /**
  * How long a change may wait that nothing waits for. `soon`: only an operator could tell it again. `later`: other nodes
  * tell it again after a crash.
@@ -106,7 +106,7 @@ export class NodesStore {
     }
     const { disk, path, content } = this.parts;
     try {
-      disk.replaceFileSync(path, Buffer.from(content(), 'latin1'), FILE_MODE);
+      disk.replaceFileSync(path, Buffer.from(content(), 'latin1'), modeForReplacing(disk, path));
       return null;
     } catch (error) {
       return systemErrorText(error);
@@ -156,7 +156,7 @@ export class NodesStore {
     const ticket = this.lastTicket;
     this.delayMs = Infinity;
     this.isWriting = true;
-    disk.replaceFile(path, Buffer.from(content(), 'latin1'), FILE_MODE, (error) => {
+    disk.replaceFile(path, Buffer.from(content(), 'latin1'), modeForReplacing(disk, path), (error) => {
       this.isWriting = false;
       if (this.isClosed) return;
       if (error !== null) {

@@ -9,6 +9,7 @@ import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
 import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
 import { DatasetLoss } from './dataset-loss.js';
+import { FileLocks } from './file-locks.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
@@ -25,6 +26,7 @@ export class Persistence {
   readonly loading: Loading;
   readonly aof: Aof;
   readonly temporaries: TemporaryFiles;
+  readonly locks: FileLocks;
   readonly datasetLoss: DatasetLoss;
   /** Makes the snapshots that replication sends. */
   readonly replicaSnapshots: ReplicaSnapshots;
@@ -35,9 +37,10 @@ export class Persistence {
     this.snapshots = new Snapshots(server);
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
+    this.locks = new FileLocks(server);
     // The log is created before Saving, so that a shutdown makes the log durable before it takes a last snapshot.
-    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries);
-    this.saving = new Saving(server, this.snapshots, this.temporaries);
+    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
+    this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);
     this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     followFreeSpace(server, () => this.aof.path);

@@ -14,6 +14,7 @@ import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
 import { UnwritableData, type SnapshotFormat } from './snapshot/version-choice.js';
+import type { FileLocks } from './file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
@@ -54,6 +55,7 @@ export class Saving {
     private readonly server: Server,
     private readonly snapshots: Snapshots,
     private readonly temporaries: TemporaryFiles,
+    private readonly locks: FileLocks,
   ) {
     server.persistenceStatus.lastSaveAtMs = server.nowMs;
     this.lastSuccessAtMs = server.steadyClock.nowMs();
@@ -272,6 +274,7 @@ export class Saving {
   private target(obstacle: UnwritableData | null): SnapshotTarget {
     const createTemporary = (): TemporaryFile => {
       if (obstacle !== null) throw obstacle;
+      this.locks.acquire('dbfilename');
       return this.temporaries.create('snapshot');
     };
     return { createTemporary, path: this.path };

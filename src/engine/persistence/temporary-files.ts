@@ -2,7 +2,9 @@
  * The temporary files of a data server. Each attempt to write a snapshot or a part of the log gets a new file with a name of
  * its own. Creating, renaming and removing are synchronous, so no operation of an aborted attempt can arrive late.
  */
+import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { Disk, FileHandle } from '../../base/platform/platform.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { temporaryPath, UNIQUE_DIGITS } from '../../base/platform/temporary-paths.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
@@ -20,10 +22,11 @@ export class TemporaryFile {
   constructor(
     private readonly disk: Disk,
     readonly path: string,
+    mode: number,
     /** The file has lost its temporary name, or the error prevents that. */
     private readonly onGone: (error: unknown) => void,
   ) {
-    this.handle = disk.openSync(path, 'create');
+    this.handle = disk.openSync(path, 'create', mode);
   }
 
   /** @throws the system's error */
@@ -77,7 +80,7 @@ export class TemporaryFiles {
     const { platform, runId, log } = this.server;
     const unique = `${runId.slice(0, UNIQUE_DIGITS)}${(++this.count).toString(16)}`;
     const path = temporaryPath(this.prefixOf(kind), platform.processes.pid, unique);
-    const file = new TemporaryFile(platform.disk, path, (error) => {
+    const file = new TemporaryFile(platform.disk, path, this.modeOf(kind), (error) => {
       this.existing.delete(file);
       if (error !== null) log.warning(`Can't remove the temporary file ${path}: ${systemErrorText(error)}`);
     });
@@ -88,6 +91,15 @@ export class TemporaryFiles {
   /** The process is about to end. */
   removeAll(): void {
     for (const file of this.existing) file.remove();
+  }
+
+  /** The files of an AOF have the mode of its manifest. */
+  modeOf(kind: TemporaryKind): number {
+    const { config, platform } = this.server;
+    const { dir, dbfilename, appenddirname, appendfilename } = config.values;
+    if (kind === 'stream') return PRIVATE_FILE_MODE;
+    const name = kind === 'snapshot' ? dbfilename : `${appenddirname}/${appendfilename}.manifest`;
+    return modeForReplacing(platform.disk, textFromBytes(`${dir}/${name}`));
   }
 
   /** A prefix names the final file, because servers with different files may share a directory. */

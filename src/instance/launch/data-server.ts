@@ -89,8 +89,11 @@ export function composeDataServer(parts: ServiceParts): DataService {
     release() {
       cluster?.close();
       persistence.temporaries.removeAll();
+      persistence.locks.releaseAll();
     },
     start(done) {
+      const conflict = persistence.locks.acquireAtStart();
+      if (conflict !== null) return done(conflict);
       removeLeftoversAtStart(server, persistence.temporaryPrefixes);
       served?.start(lines);
       server.start();

@@ -2,6 +2,7 @@
  * Reads and writes `durable-group-file`. Each write makes a new file, whose text names that file's identity. So older content is
  * recognised as a copy, however it was put back.
  */
+import { modeForReplacing } from '../../base/platform/file-modes.js';
 import { dirname } from 'node:path';
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
 import type { Start } from '../../failover/durable/steps.js';
@@ -9,7 +10,6 @@ import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js'
 import type { Disk } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 
-const FILE_MODE = 0o644;
 
 export type FoundFile = Pick<Start, 'saved' | 'isFileCopied'>;
 
@@ -46,7 +46,7 @@ export class GroupFile {
   write(state: PersistentState, done: (error: string | null) => void): void {
     const content = (fileId: string): Buffer =>
       Buffer.from(formatState(state, this.originOf(fileId)), 'latin1');
-    this.disk.replaceFile(this.path, content, FILE_MODE, (error) => {
+    this.disk.replaceFile(this.path, content, modeForReplacing(this.disk, this.path), (error) => {
       done(error === null ? null : `Can't save ${this.path} (${systemErrorText(error)})`);
     });
   }
@@ -57,7 +57,7 @@ export class GroupFile {
     const [text, origin] = [change(this.text()), this.presentOrigin()];
     const content = (fileId: string): Buffer =>
       Buffer.from(text.replace(origin, this.originOf(fileId)), 'latin1');
-    this.disk.replaceFileSync(this.path, content, FILE_MODE);
+    this.disk.replaceFileSync(this.path, content, modeForReplacing(this.disk, this.path));
   }
 
   /** Makes the file, if it exists, read as a copy. @throws the system's error */

@@ -185,12 +185,15 @@ export class DiskLoad implements SnapshotLoad {
   /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so it is removed. */
   private renewSnapshot(): void {
     const { config, platform, log, administration, persistenceStatus } = this.context.server;
-    const { path } = this.context.persistence.saving;
+    const { saving, locks } = this.context.persistence;
+    const { path } = saving;
     // In a member's directory it may be an operator's file, unless this process has saved it.
     if (administration !== null && persistenceStatus.saves === 0) return;
-    if (config.values.save.length > 0) return this.context.persistence.saving.schedule();
+    if (config.values.save.length > 0) return saving.schedule();
     try {
-      if (platform.disk.statusSync(path)?.isFile === true) platform.disk.unlinkSync(path);
+      if (platform.disk.statusSync(path)?.isFile !== true) return;
+      locks.acquire('dbfilename');
+      platform.disk.unlinkSync(path);
     } catch (error) {
       log.warning(`Can't remove the outdated ${path}: ${systemErrorText(error)}`);
     }
@@ -214,6 +217,7 @@ export class DiskLoad implements SnapshotLoad {
       );
     };
     try {
+      persistence.locks.acquire('dbfilename');
       file.replace(path);
       if (values['rdb-del-sync-files'] && values.save.length === 0) {
         server.log.notice(

@@ -6,7 +6,8 @@ import type { Logger } from '../../../base/log/logger.js';
 import { delay } from '../../../base/platform/delay.js';
 import { lockFolder } from '../../../base/platform/node/folder-lock.js';
 import { keepFilesPrivate } from '../../../base/platform/node/machine.js';
-import type { Platform } from '../../../base/platform/platform.js';
+import type { Disk, Platform } from '../../../base/platform/platform.js';
+import { logLockName } from '../../../engine/persistence/file-locks.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
 import { savedName } from '../../../member/directory/folder.js';
@@ -135,7 +136,7 @@ async function lockOwnFolder(
       log.warning(
         `${directory} cannot be locked, so a second process could corrupt its files. Locking needs the flock command, or a file system that supports Unix sockets.`,
       );
-    if (outcome !== 'taken') return;
+    if (outcome !== 'taken') return refuseRunningServer(disk, directory);
     if (clock.monotonicMs() > endMs) {
       const name = savedName(disk, directory);
       const user = name === null ? 'another process' : `another process, probably the member ${name}`;
@@ -217,4 +218,16 @@ function announce(
         ? 'Clients need no password if the members have --clients-without-password.'
         : 'Clients need no password.',
     );
+}
+
+/** A server that was started by hand locks only its own files. */
+function refuseRunningServer(disk: Disk, directory: string): void {
+  for (const name of [logLockName('appendonlydir', 'appendonly.aof'), 'dump.rdb.lock']) {
+    const path = join(directory, name);
+    if (disk.statusSync(path) !== null && disk.lockSync?.(path) === 'taken')
+      throw new ServeError(
+        'BAD_FOLDER',
+        `the directory ${directory} is in use by a running vedette-server. Stop it, or give another --dir.`,
+      );
+  }
 }

@@ -7,6 +7,7 @@ import type {
   Disk,
   FileHandle,
   FileIdentity,
+  FileLock,
   FileStatus,
   FileTimes,
   NewContent,
@@ -26,6 +27,7 @@ type Done = (error: Failure) => void;
 
 export class FileDisk implements Disk {
   private readonly openFiles = new Set<FileHandle>();
+  private readonly locks: FileLock[] = [];
 
   constructor(
     private readonly owner: FileDiskOwner,
@@ -124,6 +126,12 @@ export class FileDisk implements Disk {
     return this.machine.timesSync?.(this.absolutePath(path)) ?? null;
   }
 
+  lockSync(path: string): FileLock | 'taken' | 'unsupported' {
+    const outcome = this.machine.lockSync?.(this.absolutePath(path)) ?? 'unsupported';
+    if (typeof outcome !== 'string') this.locks.push(outcome);
+    return outcome;
+  }
+
   isWritableSync(path: string): boolean {
     return this.machine.isWritableSync(this.absolutePath(path));
   }
@@ -134,6 +142,7 @@ export class FileDisk implements Disk {
 
   /** Closes all files, because the process has ended. */
   closeAll(): void {
+    for (const lock of this.locks.splice(0)) lock.release();
     for (const file of this.openFiles) file.close(() => undefined);
     this.openFiles.clear();
   }

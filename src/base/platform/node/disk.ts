@@ -5,6 +5,7 @@ import {
   close,
   constants,
   existsSync,
+  fchmodSync,
   mkdirSync,
   open,
   openSync,
@@ -26,6 +27,7 @@ import type {
   Disk,
   FileHandle,
   FileIdentity,
+  FileLock,
   FileStatus,
   FileTimes,
   NewContent,
@@ -34,17 +36,20 @@ import type {
 } from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
 import { bytesInPlace } from '../new-content.js';
+import { PRIVATE_FILE_MODE } from '../storage.js';
 import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
 import { fileIdentity } from './file-identity.js';
+import { lockFile } from './folder-lock.js';
 import { publishFileSync, replaceFile, replaceFileSync, syncDirectory } from './replace-file.js';
 import { replaceInPlace, replaceInPlaceSync } from './replace-in-place.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = { read: 'r', create: 'wx', write: 'w', append: 'a' };
-const NEW_FILE_MODE = 0o644;
+/** For pid files, logs and reports. */
+const PUBLIC_FILE_MODE = 0o644;
 const NOTHING = Buffer.alloc(0);
 
 export class NodeDisk implements Disk {
@@ -62,7 +67,7 @@ export class NodeDisk implements Disk {
     callback: (error: NodeJS.ErrnoException | null, file: FileHandle | null) => void,
   ): void {
     const where = resolve(path);
-    open(where, OPEN_FLAGS[mode], NEW_FILE_MODE, (error, descriptor) => {
+    open(where, OPEN_FLAGS[mode], PRIVATE_FILE_MODE, (error, descriptor) => {
       if (error !== null) callback(error, null);
       else callback(null, new NodeFileHandle(descriptor, mode, where));
     });
@@ -103,8 +108,10 @@ export class NodeDisk implements Disk {
     }
   }
 
-  openSync(path: string, mode: OpenMode, permissions = NEW_FILE_MODE): FileHandle {
-    return new NodeFileHandle(openSync(path, OPEN_FLAGS[mode], permissions), mode, resolve(path));
+  openSync(path: string, mode: OpenMode, permissions = PRIVATE_FILE_MODE): FileHandle {
+    const descriptor = openSync(path, OPEN_FLAGS[mode], permissions);
+    if (permissions !== PRIVATE_FILE_MODE) overrideUmask(descriptor, permissions);
+    return new NodeFileHandle(descriptor, mode, resolve(path));
   }
 
   readFileSync(path: string): Buffer {
@@ -129,11 +136,11 @@ export class NodeDisk implements Disk {
   }
 
   writeFileSync(path: string, bytes: Buffer): void {
-    writeFileSync(path, bytes, { mode: NEW_FILE_MODE });
+    writeFileSync(path, bytes, { mode: PUBLIC_FILE_MODE });
   }
 
   appendFileSync(path: string, bytes: Buffer): void {
-    appendFileSync(path, bytes, { mode: NEW_FILE_MODE });
+    appendFileSync(path, bytes, { mode: PUBLIC_FILE_MODE });
   }
 
   unlinkSync(path: string): void {
@@ -201,6 +208,10 @@ export class NodeDisk implements Disk {
     return isAccessible(path, constants.W_OK);
   }
 
+  lockSync(path: string): FileLock | 'taken' | 'unsupported' {
+    return lockFile(resolve(path));
+  }
+
   absolutePath(path: string): string {
     return resolve(path);
   }
@@ -237,6 +248,15 @@ function holdOpen(path: string): number | null {
   } catch {
     // There is no such file, or it cannot be read. The rename works without the descriptor.
     return null;
+  }
+}
+
+function overrideUmask(descriptor: number, permissions: number): void {
+  try {
+    fchmodSync(descriptor, permissions);
+  } catch (error) {
+    // Some file systems have no modes. The umask has only removed permissions, so the file is safe to use.
+    if (!isSystemError(error)) throw error;
   }
 }
 

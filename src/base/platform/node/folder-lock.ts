@@ -1,5 +1,5 @@
 /**
- * Locks a folder until this process ends. The kernel holds the lock, so it works between containers, no crash leaves it behind, and
+ * Locks a folder or a file until this process ends. The kernel holds the lock, so it works between containers, no crash leaves it behind, and
  * a copy of the folder does not have it.
  *
  * Node has no flock(2). On Linux the program `flock` locks a descriptor of this process, and the lock outlives that program. macOS and
@@ -9,6 +9,8 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { FileLock } from '../platform.js';
+import { PRIVATE_FILE_MODE } from '../storage.js';
 import { isSystemError } from '../system-errors.js';
 import { hasOtherListener, listenBeside } from './socket-lock.js';
 
@@ -20,20 +22,28 @@ const EXCLUSIVE_OPEN: Partial<Record<NodeJS.Platform, number>> = {
   darwin: 0x20 | O_NONBLOCK,
   win32: 0x1000_0000,
 };
-const PRIVATE = 0o600;
 
 /** @param path a file in the folder. Only a file's lock reaches other machines on NFS, and only the folder's works on a full disk. */
 export function lockFolder(path: string): LockOutcome {
   const ofFolder = process.platform === 'win32' ? 'unsupported' : lock(dirname(path), O_RDONLY);
   if (ofFolder === 'taken') return 'taken';
+  const outcome = lockFile(path, ofFolder === 'unsupported' ? [] : [ofFolder]);
+  return typeof outcome === 'string' ? outcome : 'locked';
+}
+
+/** @param held descriptors with locks that belong to this one */
+export function lockFile(path: string, held: readonly number[] = []): FileLock | Exclude<LockOutcome, 'locked'> {
   const ofFile = lock(path, O_RDWR | O_CREAT);
-  const descriptors = [ofFolder, ofFile].filter((outcome) => typeof outcome === 'number');
+  const descriptors = typeof ofFile === 'number' ? [...held, ofFile] : [...held];
   const needsSocket = descriptors.length === 0 && ofFile !== 'taken' && process.platform !== 'win32';
   const socket = needsSocket ? listenBeside(path) : null;
+  const release = (): void => {
+    for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
+    socket?.release();
+  };
   if (ofFile !== 'taken' && !hasOtherListener(path, socket))
-    return descriptors.length > 0 || socket !== null ? 'locked' : 'unsupported';
-  for (const descriptor of descriptors) closeSync(descriptor);
-  socket?.release();
+    return descriptors.length > 0 || socket !== null ? { release } : 'unsupported';
+  release();
   return 'taken';
 }
 
@@ -42,7 +52,7 @@ function lock(path: string, flags: number): number | Exclude<LockOutcome, 'locke
   const exclusive = EXCLUSIVE_OPEN[process.platform];
   let descriptor: number;
   try {
-    descriptor = openSync(path, flags | (exclusive ?? 0), PRIVATE);
+    descriptor = openSync(path, flags | (exclusive ?? 0), PRIVATE_FILE_MODE);
   } catch (error) {
     if (!isSystemError(error)) throw error;
     return 'code' in error && (error.code === 'EAGAIN' || error.code === 'EBUSY') ? 'taken' : 'unsupported';

@@ -14,6 +14,7 @@ import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Loading } from '../loading.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
+import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFiles } from '../unloaded-files.js';
 import { AppendLog } from './append-log.js';
@@ -87,9 +88,10 @@ export class Aof implements RewrittenLog {
     private readonly snapshots: Snapshots,
     private readonly loading: Loading,
     temporaries: TemporaryFiles,
+    locks: FileLocks,
   ) {
     const { config, platform } = server;
-    this.directory = new LogDirectory(config, platform.disk, temporaries);
+    this.directory = new LogDirectory(config, platform.disk, temporaries, locks);
     this.directory.isOwn = config.values.appendonly;
     this.unloaded = new UnloadedFiles(server, this.directory);
     this.directory.beforeReplacingEarlier = () => this.unloaded.keepLog();

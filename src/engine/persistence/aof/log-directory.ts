@@ -8,6 +8,7 @@
 import type { ServerConfig } from '../../../base/config/server-config.js';
 import type { Disk, FileHandle } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
+import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
 import {
   EMPTY_MANIFEST,
@@ -44,6 +45,7 @@ export class LogDirectory {
     private readonly config: ServerConfig,
     private readonly disk: Disk,
     readonly temporaries: TemporaryFiles,
+    private readonly locks: FileLocks,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
   }
@@ -89,6 +91,7 @@ export class LogDirectory {
 
   /** @throws the system's error */
   make(): void {
+    this.locks.acquire('appenddirname');
     this.disk.makeDirectorySync(this.path);
   }
 
@@ -100,7 +103,7 @@ export class LogDirectory {
   create(name: string): FileHandle {
     const path = this.pathOf(name);
     if (this.sizeOf(name) !== null) this.disk.unlinkSync(path);
-    return this.disk.openSync(path, 'create');
+    return this.disk.openSync(path, 'create', this.temporaries.modeOf('increment'));
   }
 
   /**

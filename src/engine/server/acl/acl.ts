@@ -5,6 +5,7 @@
  * `requirepass`), from the ACL file, or from ACL SETUSER. The first two are loaded after all commands have been
  * registered, because their rules name commands.
  */
+import { modeForReplacing } from '../../../base/platform/file-modes.js';
 import { ConfigFileError, type ConfigLine } from '../../../base/config/errors.js';
 import { textOfFile } from '../../../base/config/file-text.js';
 import { textOfReplacedFile } from '../../../base/platform/in-place-replacement.js';
@@ -24,7 +25,6 @@ import type { Denial } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
 export const DEFAULT_USER = 'default';
-const ACL_FILE_MODE = 0o644;
 
 /** The users could not be loaded at the start. The text goes to the log, and the server must not start. */
 export class AclStartError extends Error {
@@ -223,7 +223,9 @@ export class Acl {
     }
     try {
       const bytes = Buffer.from(writeAclFile(this.all()), 'latin1');
-      this.server.platform.disk.replaceFileSync(textFromBytes(aclfile), bytes, ACL_FILE_MODE);
+      const { disk } = this.server.platform;
+      const path = textFromBytes(aclfile);
+      disk.replaceFileSync(path, bytes, modeForReplacing(disk, path));
       return true;
     } catch (error) {
       this.server.log.warning(bytesFromText(`Writing ACL file for ACL SAVE: ${systemErrorText(error)}`));

@@ -1,0 +1,68 @@
+/**
+ * Keeps two servers from writing the same data files. A file is replaced at each save, so its lock is a second file beside it.
+ *
+ * A server locks at its start what it is configured to write, and anything else before it first writes it. So servers that save
+ * nothing can share a directory.
+ */
+import type { FileLock } from '../../base/platform/platform.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
+import type { Server } from '../server/server.js';
+
+/** The directives that name the files. */
+export type LockedFile = 'dbfilename' | 'appenddirname' | 'cluster-config-file' | 'durable-group-file';
+
+export class FileInUseError extends Error {
+  override readonly name = 'FileInUseError';
+  readonly code = 'EBUSY';
+}
+
+export function logLockName(directoryName: string, baseName: string): string {
+  return `${directoryName}-${baseName}.lock`;
+}
+
+export class FileLocks {
+  private readonly held = new Map<LockedFile, { readonly path: string; readonly lock: FileLock | null }>();
+
+  constructor(private readonly server: Server) {}
+
+  /** Returns why the server must not start, or null. */
+  acquireAtStart(): string | null {
+    const { values } = this.server.config;
+    try {
+      if (values.appendonly) this.acquire('appenddirname');
+      if (values.save.length > 0 && values.dbfilename !== '') this.acquire('dbfilename');
+      if (values['cluster-enabled']) this.acquire('cluster-config-file');
+      if (values['min-replicas-to-acknowledge'] > 0) this.acquire('durable-group-file');
+      return null;
+    } catch (error) {
+      if (error instanceof FileInUseError) return error.message;
+      throw error;
+    }
+  }
+
+  /** @throws {FileInUseError} */
+  acquire(file: LockedFile): void {
+    const { config, platform, administration } = this.server;
+    // A member of `vedette serve` has locked its whole directory.
+    if (administration !== null || platform.disk.lockSync === undefined) return;
+    const { values } = config;
+    const absolute = (name: string): string => platform.disk.absolutePath(textFromBytes(name));
+    const name = values[file];
+    const path = absolute(file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`);
+    const former = this.held.get(file);
+    if (former?.path === path) return;
+    const outcome = platform.disk.lockSync(path);
+    if (outcome === 'taken')
+      throw new FileInUseError(
+        `${absolute(name)} is in use by another server. Stop that server, or give this one another dir or ${file}.`,
+      );
+    former?.lock?.release();
+    this.held.set(file, { path, lock: outcome === 'unsupported' ? null : outcome });
+  }
+
+  /** The next server may start as soon as this one has closed its port. */
+  releaseAll(): void {
+    for (const { lock } of this.held.values()) lock?.release();
+    this.held.clear();
+  }
+}
