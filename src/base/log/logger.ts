@@ -11,6 +11,7 @@ import { LogDestination, type LogFormat, type RoleCharacter } from './destinatio
 import { LEVEL_NUMBERS, type LineLevel, type LogLevel } from './levels.js';
 import { oneLine } from './one-line.js';
 import type { TimestampFormat } from './timestamp.js';
+import { withoutUserData } from './user-data.js';
 
 export type { LogFormat, RoleCharacter } from './destination.js';
 export type { LineLevel, LogLevel } from './levels.js';
@@ -53,6 +54,7 @@ export function createLogger(options: LoggerOptions): ServerLog {
 
 /** A {@link Logger} with the settings that can change at run time. */
 export class ServerLog implements Logger {
+  hidesUserData = false;
   private readonly destination: LogDestination;
   private readonly pino: PinoInstance<LineLevel, true>;
   private currentLevel: LogLevel;
@@ -129,7 +131,8 @@ export class ServerLog implements Logger {
   }
 
   /** Redis's format keeps the bytes, except for control characters. JSON needs Unicode text. */
-  private message(whole: string): string {
+  private message(given: string): string {
+    const whole = this.hidesUserData ? withoutUserData(given) : given;
     const text = whole.length > LONGEST_TEXT ? `${whole.slice(0, LONGEST_TEXT)}...` : whole;
     const bytes = hasOnlyBytes(text) ? text : bytesFromText(text);
     return this.destination.format === 'json' ? textFromBytes(bytes) : oneLine(bytes);

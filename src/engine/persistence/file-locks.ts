@@ -28,36 +28,44 @@ export class FileLocks {
   /** Returns why the server must not start, or null. */
   acquireAtStart(): string | null {
     const { values } = this.server.config;
-    try {
-      if (values.appendonly) this.acquire('appenddirname');
-      if (values.save.length > 0 && values.dbfilename !== '') this.acquire('dbfilename');
-      if (values['cluster-enabled']) this.acquire('cluster-config-file');
-      if (values['min-replicas-to-acknowledge'] > 0) this.acquire('durable-group-file');
-      return null;
-    } catch (error) {
-      if (error instanceof FileInUseError) return error.message;
-      throw error;
+    const files: readonly (LockedFile | false)[] = [
+      values.appendonly && 'appenddirname',
+      values.save.length > 0 && values.dbfilename !== '' && 'dbfilename',
+      values['cluster-enabled'] && 'cluster-config-file',
+      values['min-replicas-to-acknowledge'] > 0 && 'durable-group-file',
+    ];
+    for (const file of files) {
+      const problem = file === false ? null : this.tryAcquire(file);
+      if (problem !== null) return problem;
     }
+    return null;
   }
 
-  /** @throws {FileInUseError} */
+  /** For code that handles the errors of the disk. @throws {FileInUseError} */
   acquire(file: LockedFile): void {
+    const problem = this.tryAcquire(file);
+    if (problem !== null) throw new FileInUseError(problem);
+  }
+
+  /** Returns why this server must not write the file, or null. */
+  tryAcquire(file: LockedFile): string | null {
     const { config, platform, administration } = this.server;
     // A member of `vedette serve` has locked its whole directory.
-    if (administration !== null || platform.disk.lockSync === undefined) return;
+    if (administration !== null || platform.disk.lockSync === undefined) return null;
     const { values } = config;
     const absolute = (name: string): string => platform.disk.absolutePath(textFromBytes(name));
     const name = values[file];
-    const path = absolute(file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`);
+    const path = absolute(
+      file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`,
+    );
     const former = this.held.get(file);
-    if (former?.path === path) return;
+    if (former?.path === path) return null;
     const outcome = platform.disk.lockSync(path);
     if (outcome === 'taken')
-      throw new FileInUseError(
-        `${absolute(name)} is in use by another server. Stop that server, or give this one another dir or ${file}.`,
-      );
+      return `${absolute(name)} is in use by another server. Stop that server, or give this one another dir or ${file}.`;
     former?.lock?.release();
     this.held.set(file, { path, lock: outcome === 'unsupported' ? null : outcome });
+    return null;
   }
 
   /** The next server may start as soon as this one has closed its port. */

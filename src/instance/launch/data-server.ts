@@ -86,14 +86,13 @@ export function composeDataServer(parts: ServiceParts): DataService {
     sessions,
     runningMode,
     status: () => statusOf(replication),
+    lockFiles: () => persistence.locks.acquireAtStart(),
     release() {
       cluster?.close();
       persistence.temporaries.removeAll();
       persistence.locks.releaseAll();
     },
     start(done) {
-      const conflict = persistence.locks.acquireAtStart();
-      if (conflict !== null) return done(conflict);
       removeLeftoversAtStart(server, persistence.temporaryPrefixes);
       served?.start(lines);
       server.start();

@@ -32,6 +32,8 @@ export interface Service {
    * @param done called with null when the server is ready, or with the reason why it cannot start
    */
   start(done: (problem: string | null) => void): void;
+  /** Called before {@link start}. Returns the reason why the server cannot have its files, or null. */
+  readonly lockFiles?: () => string | null;
   /** The status that a supervisor shows, in Redis's words. */
   status(): string;
   /** Releases resources that would outlive the process, such as lock files. Called at an orderly shutdown. */

@@ -2,6 +2,7 @@
  * Composes a server, starts it and ends it. Real processes (launch.ts) and those of the simulator start with this
  * function, so that both have the same sequence: compose, listen, load.
  */
+import { withoutUserData } from '../../base/log/user-data.js';
 import { Listeners, type ListenerKind } from './listeners.js';
 import { addressBookOf, memberDirectoryOf } from './member-files.js';
 import type { Role, Service, ServiceParts } from './service.js';
@@ -33,6 +34,10 @@ export function startService<Composed extends Service>(
     log.role = role === 'master' ? 'M' : 'S';
     listener.onRoleChange?.(role);
   };
+  config.follow(
+    ['hide-user-data-from-log'],
+    (values) => (log.hidesUserData = values['hide-user-data-from-log']),
+  );
   if (config.filePath !== null && memberDirectoryOf(config, platform.disk) !== null)
     platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
   const service = compose({ ...parts, onRoleChange });
@@ -57,14 +62,16 @@ export function startService<Composed extends Service>(
     return;
   }
   listeners.start((listenProblem) => {
-    if (listenProblem !== null) {
-      listener.onFailure(listenProblem);
+    // A second start with the same configuration is reported by its port, as in Redis.
+    const conflict = listenProblem ?? service.lockFiles?.() ?? null;
+    if (conflict !== null) {
+      listener.onFailure(conflict);
       return;
     }
     listener.onListening?.();
     service.start((problem) => {
       if (problem === null) listener.onReady(service, listeners.kinds);
-      else listener.onFailure(problem);
+      else listener.onFailure(log.hidesUserData ? withoutUserData(problem) : problem);
     });
   });
 }

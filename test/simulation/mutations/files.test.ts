@@ -35,7 +35,7 @@ function shareTemporaryNames(): Patch[] {
           openSync: (path: string) => disk.openSync(path, 'write'),
           unlinkSync: (path: string) => disk.unlink(path, () => undefined),
         });
-        return new TemporaryFile(careless, disk.absolutePath(`temp-${kind}`), () => undefined);
+        return new TemporaryFile(careless, disk.absolutePath(`temp-${kind}`), 0o600, () => undefined);
       },
   );
 }

@@ -42,7 +42,7 @@ function onlyDefault<Value>({ type, ...directive }: Directive<Value>, reason: st
 const ofBoth = {
   'cluster-slot-stats-enabled': someOf(['no', 'yes', 'cpu', 'net', 'mem'], 'no', none),
   // Not `isRecent`: the two have different defaults, so a rewritten file keeps the line.
-  'hide-user-data-from-log': yesNo(false, { effect: 'none' }),
+  'hide-user-data-from-log': yesNo(false),
   'max-new-connections-per-cycle': number(10, 1, 1000),
   'max-new-tls-connections-per-cycle': number(1, 1, 1000),
   'prefetch-batch-max-size': number(16, 0, 128),

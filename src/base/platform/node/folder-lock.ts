@@ -32,7 +32,10 @@ export function lockFolder(path: string): LockOutcome {
 }
 
 /** @param held descriptors with locks that belong to this one */
-export function lockFile(path: string, held: readonly number[] = []): FileLock | Exclude<LockOutcome, 'locked'> {
+export function lockFile(
+  path: string,
+  held: readonly number[] = [],
+): FileLock | Exclude<LockOutcome, 'locked'> {
   const ofFile = lock(path, O_RDWR | O_CREAT);
   const descriptors = typeof ofFile === 'number' ? [...held, ofFile] : [...held];
   const needsSocket = descriptors.length === 0 && ofFile !== 'taken' && process.platform !== 'win32';

@@ -14,9 +14,9 @@ import { isSystemError } from '../system-errors.js';
 const MOST_PATH_BYTES = 103;
 /** The rights of the folder decide who may try the socket. */
 const SOCKET_MODE = 0o666;
-/** Prints the sockets that nobody listens on. It is a process, because Node cannot connect synchronously. */
+/** Prints the sockets that nobody listens on. It is a process, because Node cannot connect synchronously. With `-e` its modules are globals. */
 const PROBE = `for (const name of process.argv.slice(1)) {
-  const link = require('node:net').connect({ path: name }, () => link.destroy());
+  const link = net.connect({ path: name }, () => link.destroy());
   link.on('error', ({ code }) => ['ECONNREFUSED', 'ENOENT'].includes(code) && console.log(name));
 }`;
 

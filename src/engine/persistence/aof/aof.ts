@@ -116,7 +116,10 @@ export class Aof implements RewrittenLog {
     });
     config.applyWith(['appendonly'], (_names, done) => {
       if (config.values.appendonly)
-        return done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
+        return done(
+          locks.tryAcquire('appenddirname') ??
+            (this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.'),
+        );
       this.unloaded.noteLogUnused();
       done(this.turnOff());
     });

@@ -163,7 +163,7 @@ describe('CONFIG REWRITE', () => {
     expect(disk.writes).toBe(0);
   });
 
-  it('keeps the mode of the file, and creates a new one readable for everyone', () => {
+  it('keeps the mode of the file, and creates a new one that is private', () => {
     const { config, disk, writer } = started('port 1\n');
     disk.modes.set(PATH, 0o640);
     writer.rewriteSync();
@@ -171,7 +171,7 @@ describe('CONFIG REWRITE', () => {
     disk.files.delete(PATH);
     set(config, 'port', '2');
     writer.rewriteSync();
-    expect(disk.modes.get(PATH)).toBe(0o644);
+    expect(disk.modes.get(PATH)).toBe(0o600);
     expect(disk.text(PATH)).toContain('port 2\n');
   });
 
