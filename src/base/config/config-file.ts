@@ -144,6 +144,7 @@ class ConfigReader implements LoadedLines {
     const [name = '', ...words] = line.words;
     const directive = directiveNameOf(name);
     if (directive !== null) {
+      this.warnOfOverriddenPassword(directive, line);
       this.places.set(directive, line);
       return this.config.configure(name, wordsOfLine(name, words), line.includedFrom !== null);
     }
@@ -163,6 +164,15 @@ class ConfigReader implements LoadedLines {
     if (name === 'loadmodule') return 'loadmodule is not supported, because modules are compiled for Redis';
     if (name === 'sentinel') return this.readSentinelLine(line);
     return newerLineProblem(name) ?? 'Bad directive or wrong number of arguments';
+  }
+
+  /** CONFIG REWRITE of other servers copies an included password into the main file, and so does ours after CONFIG SET. */
+  private warnOfOverriddenPassword(name: DirectiveName, line: ConfigLine): void {
+    const earlier = this.places.get(name);
+    if (earlier === undefined || !this.config.isSensitive(name) || earlier.words[1] === line.words[1]) return;
+    const placeOf = ({ includedFrom, lineNumber }: ConfigLine): string =>
+      `${bytesFromText(includedFrom ?? 'configuration')}:${lineNumber}`;
+    this.warnings.push(`WARNING: ${placeOf(line)}: this '${name}' overrides the one at ${placeOf(earlier)}`);
   }
 
   private readSentinelLine(line: ConfigLine): string | null {

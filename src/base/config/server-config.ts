@@ -113,6 +113,7 @@ export class ServerConfig {
   private readonly followers: RegisteredFollower[] = [];
   private readonly appliers: RegisteredApplier[] = [];
   private readonly rewriteSources: (() => readonly OptionLines[])[] = [];
+  private readonly rewriteExclusions = new Map<DirectiveName, () => boolean>();
   private readonly waitingSets: (() => void)[] = [];
   private isApplying = false;
 
@@ -191,6 +192,11 @@ export class ServerConfig {
   /** Registers further lines of a rewritten file, such as `user` and `sentinel ...`. */
   addRewriteSource(source: () => readonly OptionLines[]): void {
     this.rewriteSources.push(source);
+  }
+
+  /** While `isOutdated`, a rewritten file gives the directive its default value. */
+  leaveOutOfRewrites(name: DirectiveName, isOutdated: () => boolean): void {
+    this.rewriteExclusions.set(name, isOutdated);
   }
 
   /** CONFIG GET: the names and values of all directives that match a pattern, each once. */
@@ -361,14 +367,16 @@ export class ServerConfig {
 
   private linesOf(
     name: DirectiveName,
-    { type, defaultValue, isRecent }: Directive<unknown>,
+    { type, defaultValue, isRecent, sensitive }: Directive<unknown>,
   ): readonly RewriteLine[] {
-    const value = this.settable[name];
+    const value = this.rewriteExclusions.get(name)?.() === true ? defaultValue : this.settable[name];
     const lines = type.rewrite(value, defaultValue);
     if (!this.includedValues.has(name))
       return isRecent === true && type.equals(value, defaultValue) ? [] : lines;
     // The included file is read again at the next start. These lines restore the values that have changed since.
     const hasChanged = !type.equals(this.includedValues.get(name), value);
+    // A copy of a password would override its next edit in the included file.
+    if (sensitive === true && !hasChanged) return [];
     const needsClearing = type.linesAddUp === true || (hasChanged && lines.length === 0);
     return [
       ...(needsClearing && type.clearingWords !== undefined

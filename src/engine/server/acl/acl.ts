@@ -38,12 +38,15 @@ export class Acl {
   /** The users that CONFIG REWRITE writes; null for all. */
   rewrittenNames: readonly string[] | null = null;
   private readonly users = new BytesMap<User>([[DEFAULT_USER, this.defaultUser]]);
+  /** An included file declares the default user, so a rewritten file must override that. */
+  private isDefaultIncluded = false;
   private readonly scope = { selected: 0, count: 0 };
 
   constructor(private readonly server: Server) {
     const { config } = server;
-    config.follow(['requirepass'], ({ requirepass }) => this.setDefaultPassword(requirepass));
+    config.follow(['requirepass'], ({ requirepass }) => this.setPassword(this.defaultUser, requirepass));
     config.addRewriteSource(() => [{ option: 'user', lines: this.rewriteLines() }]);
+    config.leaveOutOfRewrites('requirepass', () => this.contradictsRequirepass);
   }
 
   /**
@@ -64,6 +67,8 @@ export class Acl {
     if (problem !== null) {
       throw new AclStartError(textFromBytes(`Aborting Redis startup because of ACL errors: ${problem}`));
     }
+    if (this.contradictsRequirepass)
+      this.reportContradiction(userLines.findLast(declaresDefaultUser) ?? null);
   }
 
   /** All users, by name. */
@@ -274,6 +279,7 @@ export class Acl {
 
   private loadConfiguredUsers(lines: readonly ConfigLine[]): void {
     const context = this.ruleContext();
+    this.isDefaultIncluded = lines.some((line) => declaresDefaultUser(line) && line.includedFrom !== null);
     /** The included file in which each user was declared; null for the main one. */
     const seen = new BytesMap<string | null>();
     for (const line of lines) {
@@ -302,15 +308,49 @@ export class Acl {
   }
 
   /** `requirepass`: sets the only password of the default user, or removes it. */
-  private setDefaultPassword(password: string): void {
+  private setPassword(user: User, password: string): User {
     const context = this.ruleContext();
-    this.defaultUser.apply('resetpass', context);
-    this.defaultUser.apply(password === '' ? 'nopass' : `>${password}`, context);
+    user.apply('resetpass', context);
+    user.apply(password === '' ? 'nopass' : `>${password}`, context);
+    return user;
+  }
+
+  /** The default user of a configuration that does not declare it. */
+  private impliedDefaultUser(): User {
+    return this.setPassword(User.createOpen(DEFAULT_USER), this.server.config.values.requirepass);
+  }
+
+  /** The default user lets clients in who do not know `requirepass`, and does not take that password as its own. */
+  private get contradictsRequirepass(): boolean {
+    const { config, platform } = this.server;
+    const { requirepass } = config.values;
+    const { enabled, noPassword, passwords } = this.defaultUser;
+    if (requirepass === '' || !enabled) return false;
+    return noPassword || !passwords.includes(platform.hash.sha256Hex(requirepass));
+  }
+
+  /**
+   * Nothing shows which of the two is newer, and either may be a password that has leaked. Only an ACL file with a password wins,
+   * because ACL SAVE changes it without the configuration.
+   * @param line null for the ACL file
+   */
+  private reportContradiction(line: ConfigLine | null): void {
+    const { config, log } = this.server;
+    const problem = this.defaultUser.noPassword ? 'needs no password' : 'has another password';
+    if (line !== null)
+      throw new ConfigFileError(
+        `This line overrides 'requirepass': the user default ${problem}. CONFIG REWRITE may have added it. ` +
+          "To use 'requirepass', remove this line, or replace its passwords. Otherwise remove 'requirepass'.",
+        line,
+      );
+    const text = `The ACL file ${config.values.aclfile} overrides 'requirepass': its user default ${problem}. Remove one of the two.`;
+    if (this.defaultUser.noPassword) throw new AclStartError(textFromBytes(text));
+    log.warning(text);
   }
 
   /** Users that stay keep their clients, as after ACL SETUSER. */
   private replaceUsers(users: BytesMap<User>, requester: Client | null): void {
-    if (!users.has(DEFAULT_USER)) users.set(DEFAULT_USER, User.createOpen(DEFAULT_USER));
+    if (!users.has(DEFAULT_USER)) users.set(DEFAULT_USER, this.impliedDefaultUser());
     const deleted = [...this.users.values()].filter(({ name }) => !users.has(name));
     for (const { name } of deleted) this.users.delete(name);
     for (const user of users.values()) this.store(user);
@@ -363,10 +403,15 @@ export class Acl {
   private rewriteLines(): { text: string; force: boolean }[] {
     if (this.server.config.values.aclfile !== '') return [];
     const users = this.rewrittenNames?.flatMap((name) => this.find(name) ?? []) ?? this.all();
-    return users.map((user) => {
-      const words = ['user', user.name, ...user.rules()];
-      return { text: words.map(quotedIfNeeded).join(' '), force: true };
-    });
+    // A line that only repeats `requirepass` would override its next edit.
+    const isImplied =
+      !this.isDefaultIncluded && this.defaultUser.describe() === this.impliedDefaultUser().describe();
+    return users
+      .filter((user) => user !== this.defaultUser || !isImplied)
+      .map((user) => {
+        const words = ['user', user.name, ...user.rules()];
+        return { text: words.map(quotedIfNeeded).join(' '), force: true };
+      });
   }
 
   /** The object is reused, because it is needed for every command of a restricted user. */
@@ -384,6 +429,10 @@ export class Acl {
       allChannelsByDefault: config.values['acl-pubsub-default'] === 'allchannels',
     };
   }
+}
+
+function declaresDefaultUser({ words }: ConfigLine): boolean {
+  return words[1] === DEFAULT_USER;
 }
 
 /**
