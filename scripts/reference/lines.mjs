@@ -33,7 +33,7 @@ export const LINES = {
       'no automatic step destroys the only copy of data; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
     'replica-refuse-empty-master': 'accepted without effect; `data-loss-guards` has replaced it',
     'aof-checksum':
-      'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served; on under `vedette serve`',
+      'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served',
     'consistency-check-interval':
       'seconds between the [consistency checks](consistency.md) of a durable group; 0: none; a day under `vedette serve`',
     'repl-backlog-follows-maxmemory':

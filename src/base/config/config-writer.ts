@@ -26,7 +26,6 @@ export type WritableDisk = Pick<
 /** Called with null when the file is on disk, or with the system's error text. */
 export type RewriteCallback = (problem: string | null) => void;
 
-
 /** First words of lines that are not in the table of directives. */
 const OTHER_OPTIONS: ReadonlySet<string> = new Set(['include', 'rename-command', 'user', 'loadmodule']);
 
@@ -115,7 +114,8 @@ export class ConfigWriter {
       const { old, isDurable: isRight, problem } = this.readText(path);
       if (problem !== null) return problem;
       const newText = composeConfigText(this.config, old, force);
-      if (newText !== old || !isRight) this.disk.replaceFileSync(path, bytesOf(newText), modeForReplacing(this.disk, path));
+      if (newText !== old || !isRight)
+        this.disk.replaceFileSync(path, bytesOf(newText), modeForReplacing(this.disk, path));
       this.isWriteRequired = false;
       return null;
     } catch (error) {

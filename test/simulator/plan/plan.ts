@@ -255,7 +255,7 @@ export function eventLines({ subscribers }: AnyPlan): string[] {
 }
 
 export function integrityLines({ checksIntegrity }: AnyPlan): string[] {
-  return checksIntegrity === true ? ['aof-checksum yes', 'consistency-check-interval 1'] : [];
+  return checksIntegrity === true ? ['consistency-check-interval 1'] : [];
 }
 
 /** The configuration lines of a data server that acknowledges late. */

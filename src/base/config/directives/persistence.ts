@@ -68,7 +68,7 @@ export const persistenceDirectives = {
   'auto-aof-rewrite-min-size': memory({ default: 64 * 1024 * 1024, min: 0, max: SAFE_MAX }),
   'aof-load-truncated': yesNo(true),
   // Not in Redis: each write ends with a checksum, and a corrupt or truncated log stops the start.
-  'aof-checksum': yesNo(false, { isLeftOutOfAll: true }),
+  'aof-checksum': yesNo(true, { isLeftOutOfAll: true }),
   'aof-use-rdb-preamble': yesNo(true),
   'aof-timestamp-enabled': yesNo(false),
   'aof-rewrite-incremental-fsync': yesNo(true),

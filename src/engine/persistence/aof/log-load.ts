@@ -14,6 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 import { LoadedPosition, type LogEdit, type LogEnd } from './position-marks.js';
 import { Replay } from './replay.js';
+import { saveEnd } from './truncated-end.js';
 import { usesWatermark } from './watermark-recorder.js';
 
 const NOT_LAST = 'Fatal error: the truncated file is not the last file';
@@ -161,8 +162,32 @@ export class LogLoad {
     if (objection !== null) return this.fail(objection);
     this.wasTruncated = true;
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
-    log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
-    directory.truncate(directory.pathOf(name), torn.wholeBytes, (error) => {
+    this.keepEnd(name, torn.wholeBytes, () => this.truncate(name, torn.wholeBytes, isLast, next));
+  }
+
+  /** A durable group has other copies. A torn write is often due to a full disk, so with checksums the start does not depend on the copy. */
+  private keepEnd(name: string, offset: number, next: () => void): void {
+    const { server, directory } = this.parts;
+    const { log, config, platform } = server;
+    if (config.values['min-replicas-to-acknowledge'] > 0 || !config.values['data-loss-guards']) return next();
+    saveEnd(platform.disk, directory, name, offset, (outcome) => {
+      if (typeof outcome === 'string') {
+        log.warning(`The incomplete end of ${name} is saved in ${outcome}`);
+        return next();
+      }
+      const problem = `Can't save the incomplete end of ${name}: ${systemErrorText(outcome)}`;
+      if (!config.values['aof-checksum'])
+        return this.fail(`${problem}. To discard it, run vedette-check-aof --fix.`);
+      log.warning(problem);
+      next();
+    });
+  }
+
+  private truncate(name: string, sizeBytes: number, isLast: boolean, next: () => void): void {
+    const { server, directory } = this.parts;
+    const { log } = server;
+    log.warning(`!!! Truncating the AOF ${name} at offset ${sizeBytes} !!!`);
+    directory.truncate(directory.pathOf(name), sizeBytes, (error) => {
       if (error !== null) {
         log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);
       } else if (isLast) {
@@ -202,7 +227,7 @@ function failureText(
         './redis-check-aof --fix <filename.manifest>'
       );
     case 'corrupt':
-      return `${outcome.reason} of the append only file ${name}`;
+      return `${outcome.reason} of the append only file ${name}. If you have edited it, run vedette-check-aof --accept-edits <filename.manifest>`;
     case 'unknown command':
       return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}${adviceOnNewerCommand(outcome.name)}`;
     case 'failed command':

@@ -103,6 +103,7 @@ describe('a log that is switched on in the directory of an earlier log', () => {
       'appendonly.aof.1.incr.aof',
       'appendonly.aof.manifest',
       'appendonly.aof.unloaded-1',
+      'appendonly.aof.watermark',
     ]);
   });
 });

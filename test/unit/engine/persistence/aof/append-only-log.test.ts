@@ -76,7 +76,7 @@ describe('a fresh log', () => {
   });
 
   it('the log has the commands that changed data, with SELECT where the database changes', () => {
-    const server = start();
+    const server = start({ 'aof-checksum': 'no' });
     server.call('SET', 'a', '1');
     server.call('GET', 'a');
     server.call('DEL', 'nothing');
@@ -276,6 +276,7 @@ describe('a rewrite', () => {
         `appendonly.aof.2.base.${suffix}`,
         'appendonly.aof.2.incr.aof',
         'appendonly.aof.manifest',
+        'appendonly.aof.watermark',
       ]);
       world.advance(2000);
       const restarted = restart(server);

@@ -5,7 +5,14 @@ import { digestOfDataset } from '../../../../simulator/checkers/dataset-digest.j
 import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
 
 const PORT = 6379;
-const LINES = ['repl-diskless-sync-delay 0', 'protected-mode no', 'save ""', 'appendonly yes'];
+/** With checksums a server refuses an edited log. */
+const LINES = [
+  'aof-checksum no',
+  'repl-diskless-sync-delay 0',
+  'protected-mode no',
+  'save ""',
+  'appendonly yes',
+];
 
 let world: SimulatedWorld;
 

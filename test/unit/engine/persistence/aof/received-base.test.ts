@@ -33,7 +33,7 @@ test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and res
   const saved = kind === 'a filled' ? [expect.stringMatching(/^replaced-data-/)] : [];
   expect(filesOf(replica, '.')).toEqual(['appendonlydir', ...saved]);
   expect(filesOf(replica, 'appendonlydir')).toEqual(
-    ['2.base.rdb', '2.incr.aof', 'manifest'].map((name) => `appendonly.aof.${name}`),
+    ['2.base.rdb', '2.incr.aof', 'manifest', 'watermark'].map((name) => `appendonly.aof.${name}`),
   );
   const again = restart();
   expect(again.dataset()).toEqual(master.dataset());
