@@ -56,7 +56,13 @@ password:
   # A Secret with the client password. Empty: the chart generates one, and keeps it. Argo CD needs a name here.
   existingSecret: ''
   key: password
-# Accepts unauthenticated clients. Members, admin commands and the metrics still need the password. See also `networkPolicy`.
+# An ACL user with which the proxies log in, so that their pods do not get the password above (docs/clients.md). Empty: they get it.
+proxyUser:
+  name: ''
+  # A Secret with that user's password.
+  existingSecret: ''
+  key: password
+# Accepts unauthenticated clients. Members and admin commands still need the password. See also `networkPolicy`.
 clientsWithoutPassword: false
 # Lets Sentinel clients find the master without authenticating. Data access still needs credentials.
 discoveryWithoutPassword: false
@@ -112,6 +118,8 @@ metrics:
   enabled: false
   # Also scrapes each server as an instance of its own, POD.NAMESPACE, for dashboards made for redis_exporter.
   perServer: false
+  # A Secret with the key `token`, which Prometheus uses in place of the password. Empty: the chart generates one. Argo CD would do so at each sync.
+  existingSecret: ''
   # The labels by which your Prometheus selects them.
   labels: {}
 

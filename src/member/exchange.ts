@@ -8,6 +8,7 @@ import type { Administrator } from './access/administrator.js';
 import { FileUsers } from './access/file-users.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
+import { isGroupUser, withoutSecrets } from './access/proxy-users.js';
 import { membersIn } from './access/secret-controller.js';
 import type { VolumeGenerations } from './admission/volume-generations.js';
 import type { GroupView } from './decisions/group-view.js';
@@ -20,7 +21,7 @@ import { routingOf } from './model/routing.js';
 import type { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
-import type { Users } from './model/users.js';
+import type { UserLogin, Users } from './model/users.js';
 import { decideEntry, type Entry, type Grant } from './peers/entry.js';
 import type { RequestHandler, Subscription } from './peers/peer-port.js';
 import { ProxyLatencies } from './peers/proxy-latencies.js';
@@ -191,6 +192,11 @@ export class Exchange {
     );
   };
 
+  acceptsUser(login: UserLogin): boolean {
+    const { machine, settings, ledger } = this.context;
+    return isGroupUser(machine.platform.hash, ledger, this.fileUsers.current(settings.self), login);
+  }
+
   private subscription(request: PeerRequest, grant: Grant): Subscription {
     return {
       current: () => {
@@ -222,6 +228,7 @@ export class Exchange {
       hasParts: this.owner.hasParts(),
       isRefusedRun: request.sender !== null && peers.isRefusedRun(request.sender),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
+      isGroupUser: request.user && this.acceptsUser(request.user),
       hasKeyring: request.keyring?.stamp === stampOf(machine.platform.hash, keyring),
       // A listed member with the present keyring needs no password, whose check takes several digests.
       get hasPassword() {
@@ -244,7 +251,12 @@ export class Exchange {
     if (folder.state.group === null && groupToken !== null) this.visitors.onClaim(sender.name);
   }
 
-  private answerTo(request: PeerRequest, { isFellow, getsKeyring, getsSecret }: Grant): PeerAnswer {
+  private answerTo(request: PeerRequest, grant: Grant): PeerAnswer {
+    const answer = this.wholeAnswerTo(request, grant);
+    return grant.getsOnlyTopology ? withoutSecrets(answer, this.context.folder.keyring) : answer;
+  }
+
+  private wholeAnswerTo(request: PeerRequest, { isFellow, getsKeyring, getsSecret }: Grant): PeerAnswer {
     const { machine, folder, administrator } = this.context;
     const { keyring } = folder;
     const { sender, subscribes } = request;

@@ -6,6 +6,7 @@
  */
 import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
+import { bytesFromText } from '../base/resp/ascii.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { ProxyWaits } from '../proxy/waits.js';
 import { shortId } from '../replication/dataset/identity.js';
@@ -25,7 +26,7 @@ import type { Report } from './model/report.js';
 import type { Routing } from './model/routing.js';
 import { Schedule } from './model/schedule.js';
 import type { FrontSettings, ProxyMachine } from './model/settings.js';
-import { Users } from './model/users.js';
+import { Users, type ProxyLogins, type UserLogin } from './model/users.js';
 import { Notes } from './notes.js';
 import { clusterSeeds, createGroupProxy, failuresTo, tellSlowServers } from './components/proxy.js';
 import { waitsOf } from './peers/proxy-latencies.js';
@@ -115,7 +116,9 @@ export class Front {
     this.runId = platform.random.hex(16);
     const peersPlatform = { clock: platform.clock, timers: platform.timers, network };
     const request = (wantsSecret: boolean, waits?: ProxyWaits): PeerRequest => {
-      return { groupToken: null, sender: null, order: null, wantsSecret, waits, ...this.passwords.ownLogin };
+      const { userLogin: user } = this;
+      const login = user === undefined ? this.passwords.ownLogin : { user, passwordTokens: [] };
+      return { groupToken: null, sender: null, order: null, wantsSecret, waits, ...login };
     };
     const onChange = schedule.onEvent;
     this.peers = new Peers(peersPlatform, {
@@ -128,7 +131,7 @@ export class Front {
     });
     this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
     this.users = this.createUsers();
-    this.proxy = createGroupProxy(machine, settings, self, this.users, 'front', () => this.members);
+    this.proxy = createGroupProxy(machine, settings, self, this.logins, 'front', () => this.members);
   }
 
   get observerLogin(): Credentials | null {
@@ -177,6 +180,22 @@ export class Front {
     this.peers.watch([]);
     this.reportStreams.watch([]);
     this.proxy.stop(() => this.onEnd(error));
+  }
+
+  private get userLogin(): UserLogin | undefined {
+    const { username } = this.settings;
+    if (username === undefined) return undefined;
+    return {
+      username: bytesFromText(username),
+      password: bytesFromText(this.settings.passwords().at(0) ?? ''),
+    };
+  }
+
+  /** A renewed login has all rights of the default user, so only the members' secret gives it. */
+  private get logins(): ProxyLogins {
+    const { users } = this;
+    if (this.userLogin === undefined) return users;
+    return { loginOf: () => this.userLogin!, renewedLogin: (login) => login };
   }
 
   private createUsers(): Users {
@@ -390,7 +409,7 @@ export class Front {
       machine,
       { ...settings, proxy },
       this.self,
-      this.users,
+      this.logins,
       'front',
       () => this.members,
     );

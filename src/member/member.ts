@@ -123,6 +123,7 @@ export class Member {
     this.relay = new Relay({
       network,
       users: this.users,
+      acceptsUser: (login) => this.exchange.acceptsUser(login),
       schedule,
       groupView: () => (this.servers.haveBegun ? this.groupView : null),
       addressOfNode: (id) => this.proxy?.addressOfNode(id),

@@ -438,12 +438,29 @@ describe('the chart', () => {
             scheme: 'https',
             basicAuth: {
               username: { name: 'shop-vedette-metrics', key: 'username' },
-              password: { name: 'login', key: 'redis-password' },
+              password: { name: 'shop-vedette-metrics-token', key: 'token' },
             },
           },
         ],
       },
     });
+  });
+
+  test("with proxyUser only the members' pods get the group's password", () => {
+    const proxyUser = { name: 'sidecar', existingSecret: 'proxy-login' };
+    const rendered = render({
+      password: { existingSecret: 'login' },
+      nodeProxies: { enabled: true },
+      proxyUser,
+    });
+    const [members, proxies] = ['StatefulSet', 'DaemonSet'].map((kind) =>
+      JSON.stringify(rendered.find((each) => each.kind === kind)),
+    );
+    expect(members).toContain('"name":"login"');
+    expect(members).not.toContain('VEDETTE_USER');
+    expect(proxies).not.toContain('"name":"login"');
+    expect(proxies).toContain('"name":"proxy-login"');
+    expect(proxies).toContain('{"name":"VEDETTE_USER","value":"sidecar"}');
   });
 
   test('gives the members the public keys of their backups', () => {

@@ -34,6 +34,7 @@ let members: ServedMembers;
 beforeAll(async () => {
   project = new GuideProject();
   members = new ServedMembers(await freeMemberPort());
+  Object.assign(members.environment, { VEDETTE_METRICS_TOKEN: 'token' });
   for (const number of THREE) members.start(number, THREE, '--backup', localized('/backup'));
   await members.untilReady(...THREE);
 }, LIMIT.timeout);
@@ -79,14 +80,16 @@ test.each([
   await untilShown(page, example);
 });
 
-test('Prometheus accepts the configuration, and its login gets the metrics', LIMIT, async () => {
+test('Prometheus accepts the configuration, and its token opens only the metrics', LIMIT, async () => {
   needs('prometheus');
   project.write('prometheus.yml', blockOf('docs/monitoring.md', 'prometheus'));
   project.write('alerts.yml', textOf('conf/alerts.yml'));
-  project.write('vedette-password', 'secret\n');
+  project.write('vedette-token', 'token\n');
   expect(await shell('promtool check config prometheus.yml')).toContain('SUCCESS');
-  const headers = { authorization: `Basic ${btoa('prometheus:secret')}` };
+  const headers = { authorization: `Basic ${btoa('prometheus:token')}` };
   expect(await members.statusOf(1, '/metrics', { headers })).toBe(200);
+  for (const path of ['/', '/status.json', '/metrics/../status.json'])
+    expect(await members.statusOf(1, path, { headers })).toBe(401);
 });
 
 test('the scope of a scrape selects all servers, the own one, or only the proxy', LIMIT, async () => {
@@ -138,6 +141,7 @@ test(
   LIMIT,
   async () => {
     needs('redis-py', 'redigo', 'redis-rb');
+    expect(await shell(blockOf(CONNECT, 'users'))).toBe('OK\nOK\n');
     await startCommand(`env ${localized(blockOf(CONNECT, 'proxy'))}`, project.environment(), /\S/);
     await expect.poll(() => clientAt(members, PROXY_NUMBER).ping(), PATIENTLY).toBe('PONG');
     for (const [example, file] of PROGRAMS) project.write(file, localized(blockOf(CONNECT, example)));

@@ -20,6 +20,10 @@
 {{ include "vedette.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{- define "vedette.metricsSecret" -}}
+{{ .Values.metrics.existingSecret | default (printf "%s-metrics-token" (include "vedette.name" .)) }}
+{{- end -}}
+
 {{- define "vedette.passwordSecret" -}}
 {{ .Values.password.existingSecret | default (include "vedette.name" .) }}
 {{- end -}}

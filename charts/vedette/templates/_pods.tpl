@@ -40,6 +40,11 @@ securityContext:
       - secret:
           name: {{ include "vedette.passwordSecret" . | quote }}
           items: [{ key: {{ quote .Values.password.key }}, path: password }]
+      {{- if .Values.metrics.enabled }}
+      - secret:
+          name: {{ include "vedette.metricsSecret" . | quote }}
+          items: [{ key: token, path: metrics-token }]
+      {{- end }}
       {{- with .Values.tls.existingSecret }}
       - secret:
           name: {{ quote . }}
@@ -60,6 +65,9 @@ securityContext:
 {{- $texts := dict "VEDETTE_PASSWORD_FILE" "/secrets/password" -}}
 {{- if $root.Values.tls.existingSecret -}}
 {{- $texts = merge $texts (dict "VEDETTE_CERT" "/secrets/tls.crt" "VEDETTE_CERT_KEY" "/secrets/tls.key" "VEDETTE_CACERT" "/secrets/ca.crt" "VEDETTE_CLIENT_CACERT" "/secrets/ca.crt") -}}
+{{- end -}}
+{{- if $root.Values.metrics.enabled -}}
+{{- $_ := set $texts "VEDETTE_METRICS_TOKEN_FILE" "/secrets/metrics-token" -}}
 {{- end -}}
 {{- if eq $root.Values.mode "cluster" -}}
 {{- $_ := set $texts "VEDETTE_CLUSTER" "yes" -}}
@@ -136,6 +144,12 @@ valueFrom:
 {{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
 {{- /* The only writable directory. It outlives the container, so a restart knows its group and the members' addresses. */}}
 {{- $env = set $env "VEDETTE_DIR" (dict "value" "/dev/shm") }}
+{{- $secrets := . }}
+{{- with (.Values.proxyUser | default dict).name }}
+{{- $env = set $env "VEDETTE_USER" (dict "value" .) }}
+{{- $login := dict "existingSecret" (required "proxyUser needs an existingSecret" $.Values.proxyUser.existingSecret) "key" ($.Values.proxyUser.key | default "password") }}
+{{- $secrets = dict "Release" $.Release "Chart" $.Chart "Values" (set (deepCopy $.Values) "password" $login) }}
+{{- end }}
 {{- if eq .Values.mode "cluster" }}
 {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
 {{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
@@ -157,5 +171,5 @@ containers:
       preStop: { sleep: { seconds: 5 } }
     resources: {{- toYaml .Values.proxyResources | nindent 6 }}
     volumeMounts: {{- include "vedette.secretsMount" . | nindent 6 }}
-volumes: {{- include "vedette.secretsVolume" . | nindent 2 }}
+volumes: {{- include "vedette.secretsVolume" $secrets | nindent 2 }}
 {{- end -}}

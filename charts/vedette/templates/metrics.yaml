@@ -30,10 +30,10 @@ spec:
       app.kubernetes.io/component: {{ eq $component "servers" | ternary "members" $component }}
   endpoints:
     - port: http
-      # During a change the password has two lines, which a bearer token cannot hold.
+      # During a change the Secret has two lines, which a bearer token cannot hold.
       basicAuth:
         username: { name: {{ $name }}-metrics, key: username }
-        password: { name: {{ include "vedette.passwordSecret" . | quote }}, key: {{ quote .Values.password.key }} }
+        password: { name: {{ include "vedette.metricsSecret" . | quote }}, key: token }
       {{- with .Values.tls.existingSecret }}
       scheme: https
       tlsConfig:
@@ -67,6 +67,21 @@ spec:
         - { action: keep, sourceLabels: [__name__], regex: vedette_backup_.* }
       {{- end }}
 {{- end }}
+{{- end }}
+{{- $tokenName := include "vedette.metricsSecret" . }}
+{{- if not (or .Values.metrics.existingSecret (lookup "v1" "Secret" .Release.Namespace $tokenName)) }}
+---
+# A hook, like the password, so that a rollback does not bring a former token back.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $tokenName }}
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: '-1'
+data:
+  token: {{ randAlphaNum 32 | b64enc | quote }}
 {{- end }}
 ---
 # The Prometheus Operator takes a user's name only from a Secret.

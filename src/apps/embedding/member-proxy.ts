@@ -30,13 +30,20 @@ export function memberListOf(members: readonly string[], isCluster: boolean): Me
 export async function startMemberProxy(
   machine: ProxyMachine,
   list: MemberList,
-  password: Password | undefined,
+  { username, password }: { readonly username?: string; readonly password?: Password },
   settings: ProxySettings,
 ): Promise<RunningProxy> {
   const { host, port, protectedMode, shutdownTimeoutMs, maxClients } = DEFAULTS;
   const proxy = { host, port, protectedMode, shutdownTimeoutMs, maxClients, ...settings };
   const passwords = (): string[] => [presentPassword(password) ?? []].flat();
-  const access = { list, bindHost: proxy.host, passwords, listenTls: settings.listenTls ?? null, proxy };
+  const access = {
+    list,
+    bindHost: proxy.host,
+    username,
+    passwords,
+    listenTls: settings.listenTls ?? null,
+    proxy,
+  };
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
   const front = new Front(machine, access, parseMemberName('localhost'), (error) => {

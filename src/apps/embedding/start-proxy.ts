@@ -66,7 +66,9 @@ type DiscoveryOption =
 export interface MemberProxyOptions extends Omit<AnyProxyOptions, DiscoveryOption> {
   /** The names in their `--members`, as `HOST` or `HOST:PORT`. */
   readonly members: readonly string[];
-  /** Their `VEDETTE_PASSWORD`. */
+  /** An ACL user for the proxy's own connections. Default: it needs the group's password. */
+  readonly username?: string;
+  /** Their `VEDETTE_PASSWORD`, or the password of `username`. */
   readonly password?: Password;
   /** Whether they run with `--cluster`. Default: false. */
   readonly cluster?: boolean;
@@ -118,6 +120,7 @@ const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
       return Array.isArray(given) && given.every((name) => typeof name === 'string') ? given : undefined;
     },
   },
+  username: text,
   password: passwordOption,
   cluster: yesOrNo,
   ...COMMON_OPTIONS,
@@ -165,6 +168,7 @@ function refuseGroupOptions(options: AnyProxyOptions): void {
 
 async function startForMembers({
   members,
+  username,
   password,
   cluster = false,
   ...options
@@ -175,7 +179,10 @@ async function startForMembers({
   const settings = settingsOf(platform, options);
   const log = loggerFor(platform, options.log);
   const machine = { platform, network: withTls(platform, options.tls).network, logOf: () => log };
-  return new StartedProxy(await startMemberProxy(machine, list, password, settings), settings, password);
+  const user = username === 'default' ? undefined : username;
+  const running = await startMemberProxy(machine, list, { username: user, password }, settings);
+  // The proxy's own user is not meant for its clients.
+  return new StartedProxy(running, settings, user === undefined ? password : undefined);
 }
 
 function settingsOf(platform: Platform, options: AnyProxyOptions): ProxySettings {

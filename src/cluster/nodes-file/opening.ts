@@ -63,7 +63,11 @@ export function openNodes(platform: Platform, config: ServerConfig, log: Logger)
   config.follow(ANNOUNCED, (announced) => announce(view, announced, busPort));
   if (text === '') {
     try {
-      platform.disk.replaceFileSync(path, Buffer.from(formatNodesFile(view), 'latin1'), modeForReplacing(platform.disk, path));
+      platform.disk.replaceFileSync(
+        path,
+        Buffer.from(formatNodesFile(view), 'latin1'),
+        modeForReplacing(platform.disk, path),
+      );
     } catch (error) {
       throw new ClusterStartError(`Fatal: can't update cluster config file. (${systemErrorText(error)})`);
     }

@@ -3,7 +3,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { shareOfGroup } from '../../instance/administration/guards.js';
 import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
-import { toLowerAscii } from '../../base/resp/ascii.js';
+import { textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { Detours } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
@@ -21,7 +21,7 @@ import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { Group } from '../model/report.js';
 import type { Routing } from '../model/routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
-import type { Users } from '../model/users.js';
+import type { ProxyLogins, Users } from '../model/users.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
 
@@ -75,14 +75,22 @@ export function failuresTo(onFailure: (error: ServeError) => void): (error: Prox
  */
 export function createGroupProxy(
   machine: ProxyMachine,
-  { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS, proxy }: AccessSettings,
+  {
+    list,
+    bindHost,
+    otherBindHosts,
+    listenTls,
+    limits = UNLIMITED_PROCESS,
+    proxy,
+    username: aclUser,
+  }: AccessSettings,
   self: MemberName,
-  users: Users,
+  users: ProxyLogins,
   owner: 'member' | 'front',
   members = (): readonly MemberName[] => list.names,
 ): Proxy {
-  const { username } = users.loginOf('proxy');
-  const password = (): string => users.loginOf('proxy').password;
+  const username = textFromBytes(users.loginOf('proxy').username);
+  const password = (): string => textFromBytes(users.loginOf('proxy').password);
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
   const servers = (): HostAndPort[] =>
     members()
@@ -101,8 +109,8 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,
-      // The password derives from the secret of the group whose id the members have reported.
-      isLoginExclusive: true,
+      // The members' own password derives from the secret of the group whose id they have reported.
+      isLoginExclusive: aclUser === undefined,
       mayBeDormant: owner === 'member' && isSharded(list),
       durableServers: owner === 'front' ? servers : undefined,
       name: MASTER_NAME,

@@ -18,7 +18,7 @@ import type {
   Timer,
 } from '../../base/platform/platform.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import type { Users } from '../model/users.js';
+import type { ProxyLogins } from '../model/users.js';
 import {
   DETOUR_DELAY_MS,
   DETOUR_PROBE_TIMEOUT_MS,
@@ -44,7 +44,7 @@ type Path = MemberName | null;
 interface DetourContext {
   readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>;
   readonly network: Network;
-  readonly users: Users;
+  readonly users: ProxyLogins;
   readonly log: Logger;
   relays(): readonly MemberName[];
 }
@@ -196,7 +196,7 @@ export class Detours implements Network {
       options,
       {
         onConnect() {
-          if (path !== null) connection.write(tunnelHeader(users.loginOf('proxy').password, server));
+          if (path !== null) connection.write(tunnelHeader(users.loginOf('proxy'), server));
           handler.onConnect();
         },
         onData: (chunk) => handler.onData(chunk),

@@ -6,7 +6,7 @@ import { hostsOf } from '../model/layout.js';
 import { dataMembers, serverAddress } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
-import type { Users } from '../model/users.js';
+import type { UserLogin, Users } from '../model/users.js';
 import { DETOUR_NOTE_DELAY_MS } from '../times.js';
 import { Tunnel, type TunnelOwner } from './tunnel.js';
 
@@ -14,6 +14,7 @@ interface RelayContext {
   readonly network: Network;
   readonly users: Users;
   readonly schedule: Deadlines;
+  acceptsUser(login: UserLogin): boolean;
   /** Null while the member takes no part in a group. */
   groupView(): GroupView | null;
   addressOfNode(id: string): HostAndPort | undefined;
@@ -44,9 +45,10 @@ export class Relay {
     const { network, users, schedule } = this.context;
     const reconcileLater = (): void => schedule.wakeAt?.(schedule.monotonicMs() + DETOUR_NOTE_DELAY_MS);
     return new Tunnel(network, connection, {
-      admits: (password, server) => {
+      admits: (login, server) => {
         const isAdmitted =
-          this.servers.some((each) => sameAddress(each, server)) && users.accepts('proxy', password);
+          this.servers.some((each) => sameAddress(each, server)) &&
+          (typeof login === 'string' ? users.accepts('proxy', login) : this.context.acceptsUser(login));
         if (isAdmitted) this.context.onRequested();
         return isAdmitted;
       },

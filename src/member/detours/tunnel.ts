@@ -1,17 +1,26 @@
 /**
  * A member's end of a proxy's detour. A connection to the peer port begins with the line `TUNNEL password host:port`, and all
  * further bytes are copied to and from that server. There is no reply: a refusal closes the connection.
+ *
+ * A proxy that logs in as an ACL user adds that name as a further word, and sends both in hexadecimal.
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
+import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import type { UserLogin } from '../model/users.js';
 
 const KEYWORD = 'TUNNEL';
-const LONGEST_HEADER_BYTES = 512;
+const LONGEST_HEADER_BYTES = 2048;
 /** A tunnel has no heartbeat of its own, so TCP has to notice a proxy or server that has lost power. */
 const KEEPALIVE_SECONDS = 15;
 
-export function tunnelHeader(password: string, server: HostAndPort): Buffer {
-  return Buffer.from(`${KEYWORD} ${password} ${formatAddress(server)}\r\n`, 'latin1');
+export function tunnelHeader({ username, password }: UserLogin, server: HostAndPort): Buffer {
+  const hex = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('hex');
+  const address = formatAddress(server);
+  const words = username.startsWith(OWN_USER_PREFIX)
+    ? [password, address]
+    : [hex(password), address, hex(username)];
+  return Buffer.from(`${KEYWORD} ${words.join(' ')}\r\n`, 'latin1');
 }
 
 /** All other requests at the peer port are RESP arrays. */
@@ -20,7 +29,8 @@ export function beginsTunnel(firstChunk: Buffer): boolean {
 }
 
 export interface TunnelOwner {
-  admits(password: string, server: HostAndPort): boolean;
+  /** @param login the password of the members' proxies, or the login of an ACL user */
+  admits(login: string | UserLogin, server: HostAndPort): boolean;
   onConnected(server: HostAndPort): void;
   onClosed(): void;
 }
@@ -65,10 +75,11 @@ export class Tunnel implements ConnectionHandler {
     const { proxy } = this;
     const end = input.subarray(0, LONGEST_HEADER_BYTES).indexOf('\r\n');
     if (end < 0) return input.length < LONGEST_HEADER_BYTES ? undefined : proxy.destroy();
-    const [keyword, password = '', target = ''] = input.latin1Slice(0, end).split(' ');
+    const [keyword, password = '', target = '', username = ''] = input.latin1Slice(0, end).split(' ');
     const address = parseAddress(target);
-    if (keyword !== KEYWORD || address === null || !this.owner.admits(password, address))
-      return proxy.destroy();
+    const bytes = (hex: string): string => Buffer.from(hex, 'hex').latin1Slice();
+    const login = username === '' ? password : { username: bytes(username), password: bytes(password) };
+    if (keyword !== KEYWORD || address === null || !this.owner.admits(login, address)) return proxy.destroy();
     this.early = input.subarray(end + 2);
     proxy.pause();
     const server: Connection = this.network.connect(

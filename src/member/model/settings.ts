@@ -18,6 +18,8 @@ export interface AccessSettings {
   readonly otherBindHosts?: readonly string[];
   /** The passwords of clients at this moment, the preferred one first. Empty: clients need none. */
   passwords(): readonly string[];
+  /** Only for a proxy that is no member: the ACL user whose passwords those are. */
+  readonly username?: string;
   /** Gives the present certificate for each connection; null without TLS. */
   readonly listenTls: (() => TlsServerSettings) | null;
   /** Absent where the system sets none. */

@@ -47,7 +47,16 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   },
 };
 
-export class Users {
+/** The login of an ACL user, as bytes. */
+export type UserLogin = Required<Pick<Credentials, 'username' | 'password'>>;
+
+/** What a group's proxy needs for its own connections. */
+export interface ProxyLogins {
+  loginOf(user: 'proxy'): UserLogin;
+  renewedLogin(login: readonly string[]): readonly string[];
+}
+
+export class Users implements ProxyLogins {
   /** A member needs the same few digests and commands at each reconciliation. */
   private readonly digests = new Map<string, string>();
   private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
@@ -86,7 +95,7 @@ export class Users {
   }
 
   /** The password is the present one at each reading. */
-  loginOf(user: User): Required<Pick<Credentials, 'username' | 'password'>> {
+  loginOf(user: User): UserLogin {
     const derive = (): string => this.derive(user);
     return {
       username: `${OWN_USER_PREFIX}${user}`,

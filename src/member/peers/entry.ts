@@ -19,6 +19,8 @@ export interface EntryFacts {
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
+  /** It has the login of an ACL user. */
+  readonly isGroupUser?: boolean;
   /** The sender's keyring is this member's. */
   readonly hasKeyring: boolean;
 }
@@ -29,12 +31,15 @@ export interface Grant {
   readonly getsKeyring: boolean;
   /** The sender joins, or separates. */
   readonly getsSecret: boolean;
+  /** The sender is a proxy with the login of an ACL user. */
+  readonly getsOnlyTopology?: true;
 }
 
 export type Entry = Grant | { readonly refusal: string };
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;
+  if (request.user !== undefined) return decideUserEntry(request, facts);
   // Tools and proxies name no sender, and all their releases are served.
   if (request.sender !== null) {
     const version =
@@ -77,6 +82,14 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const isSeparating = facts.hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
   if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
   return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+}
+
+function decideUserEntry({ subscribes, sender, order }: PeerRequest, { isGroupUser }: EntryFacts): Entry {
+  if (isGroupUser !== true)
+    return { refusal: 'WRONGPASS The group has no enabled user with this name and password.' };
+  if (subscribes !== 'routing' || sender !== null || order !== null)
+    return { refusal: "WRONGPASS An ACL user may only run a proxy. Use the group's password." };
+  return { isFellow: false, getsKeyring: false, getsSecret: false, getsOnlyTopology: true };
 }
 
 /** One member that restarts with an outdated list must not bring a removed machine back. */

@@ -31,7 +31,7 @@ import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 import { slotRangesShape } from '../model/slot-ranges.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
-import type { PasswordLogin } from '../model/users.js';
+import type { PasswordLogin, UserLogin } from '../model/users.js';
 import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
 
 export const COMMAND = 'MEMBER';
@@ -72,6 +72,8 @@ export interface PeerRequest extends PasswordLogin {
   readonly groupToken: string | null;
   /** Copies that have become a separate group have another secret, but the same id. */
   readonly groupId?: string;
+  /** From a proxy, in place of the group's password (access/proxy-users.ts). */
+  readonly user?: UserLogin;
   readonly wantsSecret: boolean;
   /** The sending member, and a text that begins with its run id and changes with its report. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
@@ -144,6 +146,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   groupId: v.optional(hex),
   passwordTokens: v.array(hex),
   passwordProofs: v.optional(v.array(hex)),
+  user: v.optional(v.object({ username: v.string(), password: v.string() })),
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
   senderId: v.optional(hex),

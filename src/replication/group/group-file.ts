@@ -10,7 +10,6 @@ import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js'
 import type { Disk } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 
-
 export type FoundFile = Pick<Start, 'saved' | 'isFileCopied'>;
 
 export const NO_FILE: FoundFile = { saved: null, isFileCopied: false };

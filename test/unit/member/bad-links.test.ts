@@ -98,7 +98,7 @@ test("a tunnel needs the proxies' password, and leads only to a server of the gr
   const { secret } = JSON.parse(
     world.machine('a').process.disk.readFileSync('/data/member/member.json').toString(),
   ) as { secret: string };
-  const { password } = new Users(process.hash, () => ({ secret, other: null })).loginOf('proxy');
+  const login = new Users(process.hash, () => ({ secret, other: null })).loginOf('proxy');
   const outcomeOf = (header: Buffer): string => {
     let outcome = '';
     const connection = process.network.connect(
@@ -115,10 +115,15 @@ test("a tunnel needs the proxies' password, and leads only to a server of the gr
     world.until(() => outcome !== '', 1000);
     return outcome;
   };
-  expect(outcomeOf(tunnelHeader(password, { host: 'a', port: 16379 }))).toMatch(/^-NOAUTH/);
-  expect(outcomeOf(tunnelHeader(PASSWORD, { host: 'a', port: 16379 }))).toBe('closed');
-  expect(outcomeOf(tunnelHeader(password, { host: 'a', port: 26379 }))).toBe('closed');
-  expect(outcomeOf(Buffer.alloc(1000, 'T'))).toBe('closed');
+  expect(outcomeOf(tunnelHeader(login, { host: 'a', port: 16379 }))).toMatch(/^-NOAUTH/);
+  expect(outcomeOf(tunnelHeader({ ...login, password: PASSWORD }, { host: 'a', port: 16379 }))).toBe(
+    'closed',
+  );
+  expect(
+    outcomeOf(tunnelHeader({ username: 'nobody', password: PASSWORD }, { host: 'a', port: 16379 })),
+  ).toBe('closed');
+  expect(outcomeOf(tunnelHeader(login, { host: 'a', port: 26379 }))).toBe('closed');
+  expect(outcomeOf(Buffer.alloc(3000, 'T'))).toBe('closed');
 });
 
 test('a master that accepts no new connection is replaced when a proxy needs one', () => {

@@ -113,6 +113,7 @@ export function accessSettings(
     read,
     unusable: PasswordFileError,
   });
+  if (flags.user !== undefined && flags.proxyOnly !== true) refuse('--user needs --proxy-only');
   const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
   if (passwords().length === 0 && outerHost !== undefined)
     refuse(
@@ -127,9 +128,24 @@ export function accessSettings(
     bindHost: bindHosts[0],
     otherBindHosts: bindHosts.slice(1),
     passwords,
+    username: flags.user === 'default' ? undefined : flags.user,
     listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
     limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
   };
+}
+
+/** The present tokens for `/metrics`. @throws PasswordFileError */
+export function metricsTokens(
+  platform: Platform,
+  { metricsTokenFile: file }: ServeFlags,
+  log: Logger,
+): () => readonly string[] {
+  return watchFiles(platform.disk, log, {
+    paths: file === undefined ? [] : [file],
+    name: 'metrics token',
+    read: () => readSecrets(platform, log, file, undefined, ['VEDETTE_METRICS_TOKEN']),
+    unusable: PasswordFileError,
+  });
 }
 
 /** @throws ServeError */

@@ -1,4 +1,4 @@
-/** The HTTP port of a member: probes for all, and the page and the metrics for those with a password. */
+/** The HTTP port of a member: probes for all, the page for those with a password, and the metrics also for those with a token. */
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { openSite, respond, type Route } from '../../../operations/monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
@@ -7,6 +7,7 @@ import { bindHostsOf } from '../../../member/addresses/listening.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
+import { passwordHash } from '../../../member/model/users.js';
 
 export interface Service {
   readonly isReady: boolean;
@@ -27,6 +28,7 @@ export async function openMemberSite(
   access: AccessSettings,
   self: MemberName,
   service: Service,
+  metricsTokens: () => readonly string[],
   authorityFile?: string,
 ): Promise<Pick<HttpListener, 'close'>> {
   const { listenTls: tls, list } = access;
@@ -38,6 +40,10 @@ export async function openMemberSite(
       return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
     const scope = url.pathname === '/metrics' ? url.searchParams.get('scope') : null;
     if (scope === 'proxy') return ownProxyMetrics(service);
+    if (access.username !== undefined)
+      return url.pathname === '/metrics'
+        ? ownProxyMetrics(service)
+        : respond(404, 'A proxy with --user has no dashboard. Open that of a member.\n');
     if (scope === 'member') url.searchParams.set('member', service.report === undefined ? '' : self);
     else if (scope !== null) return respond(400, 'The scope must be member or proxy.\n');
     watching ??= watch(machine, access, service, authorityFile);
@@ -49,6 +55,7 @@ export async function openMemberSite(
     tls,
     mostConnections: access.limits?.portConnections,
     passwordHashes: () => service.acceptedPasswordHashes,
+    metricsTokenHashes: () => metricsTokens().map((token) => passwordHash(machine.platform.hash, token)),
     // A browser keeps a password for one host name, so another site's name for this address gains nothing.
     hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),
   };

@@ -42,6 +42,8 @@ export interface ServeFlags {
   readonly splitCommands?: 'yes' | 'no';
   readonly refuseWhenCutOff?: true;
   readonly stopWait?: number;
+  readonly user?: string;
+  readonly metricsTokenFile?: string;
   readonly password?: string;
   readonly passwordFile?: string;
   readonly clientsWithoutPassword?: true;
@@ -108,6 +110,9 @@ export function addServeCommand(
       command.getOptionValueSource('membersFile') === 'env'
     )
       command.setOptionValue('membersFile', undefined);
+    // Other commands read this variable too, so a member's environment may have it.
+    if (flags.proxyOnly !== true && command.getOptionValueSource('user') === 'env')
+      command.setOptionValue('user', undefined);
     const { serve } = await import('./serve.js');
     onStatus(await serve(platform, withoutUrls(flags)));
   });
@@ -195,6 +200,14 @@ function optionGroups(): Record<string, Option[]> {
     [ACCESS_GROUP]: [
       new Option('--password-file <file>', 'a file of client passwords, one per line'),
       new Option(
+        '--user <name>',
+        "with --proxy-only, log in as this ACL user, with its password instead of the group's",
+      ),
+      new Option(
+        '--metrics-token-file <file>',
+        'a file of tokens, one per line, that open only /metrics; or set VEDETTE_METRICS_TOKEN',
+      ),
+      new Option(
         '--clients-without-password',
         'accept unauthenticated clients; members, admin commands and the dashboard still need the password',
       ),
@@ -262,8 +275,9 @@ export function withoutUrls(typed: ServeFlags): ServeFlags {
   )
     throw new RangeError('a member with rediss:// needs --cert, --cert-key and --cacert');
   const { user = 'default', password } = commonLogin(members) ?? {};
-  if (user !== 'default')
+  if (user !== 'default' && flags.proxyOnly !== true)
     throw new RangeError("a member's URL can have only the password of the default user");
+  if (user !== 'default') flags.user ??= user;
   flags.password ??= password;
   return flags;
 }

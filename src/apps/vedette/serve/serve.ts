@@ -28,7 +28,7 @@ import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { hasListener } from '../../topologies/ports/ports.js';
 import { onAskedToEnd } from '../signals.js';
-import { accessSettings, listOf, memberSettings } from './flag-settings.js';
+import { accessSettings, listOf, memberSettings, metricsTokens } from './flag-settings.js';
 import { frontSettings } from './front-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
@@ -59,6 +59,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
 
   const { self, bindHosts } = await findPlace(platform, flags, list, log);
   const access = accessSettings(platform, flags, list, bindHosts, log);
+  const tokens = metricsTokens(platform, flags, log);
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
   const settings = flags.proxyOnly === true ? null : memberSettings(machine, flags, access, self);
@@ -72,7 +73,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
       ? new Front(machine, await frontSettings(platform, flags, access, log), self, onEnd)
       : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
-  const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
+  const site = await openMemberSite(machine, settings ?? access, self, service, tokens, flags.cacert);
   const unit = UnitState.follow(platform, service, log);
   const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
   const askToStop =

@@ -8,6 +8,8 @@ import type { Hashing } from '../../../base/platform/platform.js';
 export interface SiteOptions extends HttpOptions {
   /** The SHA-256 of each password that requests may have now. Empty: they need none. */
   readonly passwordHashes: () => readonly string[];
+  /** The SHA-256 of each token that opens only the metrics. */
+  readonly metricsTokenHashes?: () => readonly string[];
   /** Names by which clients may ask for this site, besides localhost and its own addresses. Null: any. */
   readonly hostNames: readonly string[] | null;
 }
@@ -52,7 +54,7 @@ export async function openSite(
 
 function refusalOf(
   request: HttpRequest,
-  { passwordHashes, hostNames, host }: SiteOptions,
+  { passwordHashes, metricsTokenHashes, hostNames, host }: SiteOptions,
   hash: Hashing,
 ): HttpResponse | null {
   // Another site can point its own name at this address. Browsers always send the name; some health checks do not.
@@ -70,8 +72,9 @@ function refusalOf(
   if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
     return respond(403, 'Cross-site requests are refused. Enter the address in the browser.\n');
   }
-  const accepted = passwordHashes();
-  if (accepted.length === 0) return null;
+  if (passwordHashes().length === 0) return null;
+  const isForMetrics = /^\/metrics(?:\?|$)/.test(request.target);
+  const accepted = [...passwordHashes(), ...((isForMetrics ? metricsTokenHashes?.() : null) ?? [])];
   const [, scheme = '', token = ''] = /^(\w+) (.*)$/.exec(request.header('authorization') ?? '') ?? [];
   const given = /^basic$/i.test(scheme)
     ? Buffer.from(token, 'base64')

@@ -1,0 +1,62 @@
+/**
+ * A proxy may log in as one of the group's ACL users, in place of the group's password. It then learns only the topology from the
+ * members, and the servers apply that user's rules to its own commands. So it holds no secret that outlasts the user.
+ */
+import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
+import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import type { Hashing } from '../../base/platform/platform.js';
+import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
+import type { Keyring } from '../model/keyring.js';
+import type { Report } from '../model/report.js';
+import type { UserLogin } from '../model/users.js';
+import type { PeerAnswer } from '../peers/protocol.js';
+import { loginRules } from './file-users.js';
+import type { Ledger } from './ledger.js';
+
+const NO_SECRET = '0'.repeat(64);
+
+/** @param fileUsers those of `--config`, which the ledger overrides */
+export function isGroupUser(
+  hash: Hashing,
+  { changes }: Pick<Ledger, 'changes'>,
+  fileUsers: readonly Assignment[],
+  { username, password }: UserLogin,
+): boolean {
+  if (username === DEFAULT_USER || username.startsWith(OWN_USER_PREFIX)) return false;
+  const subject = subjectOf('user', username);
+  const inFile = fileUsers.find(([each]) => each === subject)?.[1];
+  const rules = loginRules(changes.get(subject)?.words ?? inFile ?? []);
+  return rules.includes('nopass') || rules.includes(`#${hash.sha256Hex(password)}`);
+}
+
+/** The answer for a proxy that has the group's password, reduced to the topology. Its keyring only names the group. */
+export function withoutSecrets(
+  { report, stamp, streams, routing }: PeerAnswer,
+  { origin }: Keyring,
+): PeerAnswer {
+  return {
+    report: topologyIn(report),
+    stamp,
+    streams,
+    routing: routing && { ...routing, passwordHashes: [] },
+    secret: NO_SECRET,
+    keyring: { origin, serial: 0, step: 'settled', secret: NO_SECRET, other: null, names: [] },
+    outcome: null,
+  };
+}
+
+function topologyIn(report: Report): Report {
+  return {
+    ...report,
+    passwordHashes: [],
+    passwordVerifiers: undefined,
+    access: undefined,
+    backup: undefined,
+    trouble: undefined,
+    notes: [],
+    typedNotes: undefined,
+    servers: report.servers.map(({ name, shard, view, hasData, isReady, isInDoubt }) => {
+      return { name, shard, view, hasData, isReady, isInDoubt, appliedLedger: null };
+    }),
+  };
+}
