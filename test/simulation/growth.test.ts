@@ -26,10 +26,13 @@ const LIMITS: Readonly<Record<string, number>> = {
   'ScriptStore.evaluated': 500,
   'History.current.earlier': 64,
   'History.logged.earlier': 64,
+  'History.ancestors': 32,
   'SlotMigrations.entries': 1000,
   'FailoverHistory.#steps': 1024,
   'FailoverHistory.#steps[]': 256,
-  'GroupLineage.generations': 64,
+  'MonitoredMaster.dataset.ancestors': 32,
+  'Replica.dataset.ancestors': 32,
+  'GroupLineage.origins': 32,
   'OwnershipRecords.lastMoves': 2048,
 };
 /** These follow the cached scripts, or a window of time. */
