@@ -8,6 +8,7 @@ import { FingerprintWalk } from '../../../src/engine/persistence/fingerprint/fin
 import { ValueHasher } from '../../../src/engine/persistence/fingerprint/value-hasher.js';
 import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
 import { Comparison } from '../../../src/replication/consistency/comparison.js';
+import { Consistency } from '../../../src/replication/consistency/consistency.js';
 import { CheckedGroup } from '../../support/checked-group.js';
 import { DEAD_WRITE } from '../../support/parted-group.js';
 import { testMutations, testMutationsWith } from './mutation.js';
@@ -49,6 +50,18 @@ const RULES = {
   'wrong-server-named'(group: CheckedGroup) {
     group.diverge('a', ['EXPIRE', 'key-1', 1000]);
     return group.dissenters().join() === 'a differs';
+  },
+  /** `c` lacks the last write, so `b` would be the best placed. */
+  'outvoted-not-elected'(group: CheckedGroup) {
+    group.diverge('b', ['SET', 'key-1', 'wrong']);
+    group.verify();
+    group.advance(500);
+    group.each('c', 'kill');
+    group.write();
+    group.each('a', 'kill');
+    group.each('c', 'start');
+    group.write();
+    return group.masters.join() === 'c';
   },
   'one-offset'(group: CheckedGroup) {
     group.call('a', 'EVAL', "for i = 1, 2000 do redis.call('SET', i, i) end", 0);
@@ -105,6 +118,11 @@ const MUTATIONS = [
       ),
   ],
   [
+    'a server that differs from the majority campaigns like the others',
+    'outvoted-not-elected',
+    () => patchGetter(Consistency, 'isOutvoted', () => false),
+  ],
+  [
     'a key is not hashed before it changes',
     'one-offset',
     () => patch(FingerprintWalk, 'beforeChange', () => () => undefined),
@@ -132,9 +150,6 @@ const MUTATIONS = [
 ] as const;
 
 testMutationsWith<keyof typeof RULES>(
-  (rule) =>
-    RULES[rule](new CheckedGroup({ directives: ['aof-checksum yes'] }))
-      ? null
-      : { rule, report: `${rule} is broken` },
+  (rule) => (RULES[rule](new CheckedGroup()) ? null : { rule, report: `${rule} is broken` }),
   MUTATIONS.map(([name, rule, apply]) => ({ name, apply, plan: () => rule, rules: [rule] })),
 );
