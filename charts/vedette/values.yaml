@@ -118,7 +118,7 @@ metrics:
   enabled: false
   # Also scrapes each server as an instance of its own, POD.NAMESPACE, for dashboards made for redis_exporter.
   perServer: false
-  # A Secret with the key `token`, which Prometheus uses in place of the password. Empty: the chart generates one. Argo CD would do so at each sync.
+  # A Secret with the key `token`, which Prometheus uses in place of the password. Empty: the chart generates one. Argo CD needs a name here.
   existingSecret: ''
   # The labels by which your Prometheus selects them.
   labels: {}

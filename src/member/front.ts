@@ -52,6 +52,11 @@ const REFUSED_NOTE: Note = {
   detail:
     'Give it the current one. The members rotate their secret after they have retired a password, which locks this proxy out.',
 };
+const REFUSED_USER_NOTE: Note = {
+  kind: 'problem',
+  text: 'The members refuse the login of this proxy.',
+  detail: 'Its user is deleted or disabled, or has another password.',
+};
 
 /** @param refusal why a member has turned this proxy away, if none has accepted it */
 type FirstAnswersCallback = (refusal: string | null) => void;
@@ -315,7 +320,7 @@ export class Front {
     const isRefused =
       this.keyring !== null && [...contacts.values()].some(({ kind }) => kind === 'wrong-password');
     const notes = isRefused
-      ? [REFUSED_NOTE]
+      ? [this.settings.username === undefined ? REFUSED_NOTE : REFUSED_USER_NOTE]
       : awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []);
     this.notes.replace(refusal === null ? notes : [refusal]);
     if (this.keyring === null || refusal !== null)

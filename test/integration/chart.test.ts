@@ -53,7 +53,7 @@ const EVERYTHING = {
   config: 'maxmemory-policy allkeys-lru\nnotify-keyspace-events "Ex"\n',
   env: { VEDETTE_DOWN_AFTER: 1_000_000, VEDETTE_BIND: '::' },
   networkPolicy: { enabled: true },
-  metrics: { enabled: true, labels: { release: 'prometheus' } },
+  metrics: { enabled: true, existingSecret: 'scraper', labels: { release: 'prometheus' } },
   nodeSelector: { pool: 'data' },
   tolerations: [{ key: 'data', operator: 'Exists' }],
   priorityClassName: 'high',
@@ -372,6 +372,14 @@ describe('the chart', () => {
       expect(ofKind(render({ password: EVERYTHING.password }, 'shop', ...flags), 'Secret')).toEqual([]);
     });
 
+    test('asks for a Secret with the token for the metrics, which Helm generates', () => {
+      const values = { password: EVERYTHING.password, metrics: { enabled: true } };
+      expect(helm(values, 'template', 'shop', CHART, ...ARGO).stderr).toContain('metrics.existingSecret');
+      expect(ofKind(render(values), 'Secret').find(({ data }) => data?.token !== undefined)).toMatchObject({
+        metadata: { name: 'shop-vedette-metrics-token' },
+      });
+    });
+
     test('is not taken for a person who names an API', () => {
       const flags = ['--api-versions', 'monitoring.coreos.com/v1/ServiceMonitor'];
       expect(ofKind(render({}, 'shop', ...flags), 'Secret')).toHaveLength(1);
@@ -388,7 +396,7 @@ describe('the chart', () => {
       expect(jobs[1].spec.template!.spec).toMatchObject({
         volumes: [
           { configMap: { name: 'shop-vedette-members', ...optional } },
-          { projected: { sources: [{ secret: optional }, { secret: optional }] } },
+          { projected: { sources: [{ secret: optional }, { secret: optional }, { secret: optional }] } },
         ],
       });
       expect(manifests.find(({ data }) => data?.members !== undefined)).toMatchObject({
@@ -438,7 +446,7 @@ describe('the chart', () => {
             scheme: 'https',
             basicAuth: {
               username: { name: 'shop-vedette-metrics', key: 'username' },
-              password: { name: 'shop-vedette-metrics-token', key: 'token' },
+              password: { name: 'scraper', key: 'token' },
             },
           },
         ],

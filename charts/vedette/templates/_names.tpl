@@ -87,3 +87,13 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- define "vedette.serviceAccount" -}}
 {{- if include "vedette.makesServiceAccount" . }}{{ include "vedette.name" . }}{{ else }}{{ with (.Values.serviceAccount | default dict).existingName }}{{ . }}{{ end }}{{ end -}}
 {{- end -}}
+
+{{/*
+Not empty if Argo CD renders the chart. It names all kinds of the target cluster, but gives no access to it. With access, even an empty list is an object.
+A plain `helm template` knows no kinds. A dry run may know them, but then lacks Helm's built-in apps/v1beta1, which no cluster serves.
+*/}}
+{{- define "vedette.isArgo" -}}
+{{- $apis := .Capabilities.APIVersions }}
+{{- $hasKinds := or ($apis.Has "argoproj.io/v1alpha1/Application") (and ($apis.Has "v1/Secret") ($apis.Has "apps/v1beta1")) }}
+{{- if and $hasKinds (not (lookup "v1" "Service" .Release.Namespace "")) }}yes{{ end }}
+{{- end -}}

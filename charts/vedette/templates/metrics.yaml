@@ -70,6 +70,9 @@ spec:
 {{- end }}
 {{- $tokenName := include "vedette.metricsSecret" . }}
 {{- if not (or .Values.metrics.existingSecret (lookup "v1" "Secret" .Release.Namespace $tokenName)) }}
+{{- if include "vedette.isArgo" . }}
+{{- fail "Argo CD would generate another token for the metrics at each sync. Name a Secret with the key token in metrics.existingSecret." }}
+{{- end }}
 ---
 # A hook, like the password, so that a rollback does not bring a former token back.
 apiVersion: v1

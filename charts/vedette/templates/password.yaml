@@ -3,13 +3,7 @@
 {{- $name := include "vedette.name" . }}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- if not $kept }}
-{{- /*
-Argo CD names all kinds of the target cluster, but gives no access to it. With access, even an empty list is an object.
-A plain `helm template` knows no kinds. A dry run may know them, but then lacks Helm's built-in apps/v1beta1, which no cluster serves.
-*/}}
-{{- $apis := .Capabilities.APIVersions }}
-{{- $isArgo := or ($apis.Has "argoproj.io/v1alpha1/Application") (and ($apis.Has "v1/Secret") ($apis.Has "apps/v1beta1")) }}
-{{- if and $isArgo (not (lookup "v1" "Service" .Release.Namespace "")) }}
+{{- if include "vedette.isArgo" . }}
 {{- fail (printf "Argo CD would generate another password at each sync. Name a Secret in password.existingSecret. A release that runs already has the Secret %s." $name) }}
 {{- end }}
 apiVersion: v1

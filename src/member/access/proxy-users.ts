@@ -52,6 +52,8 @@ function topologyIn(report: Report): Report {
     passwordVerifiers: undefined,
     access: undefined,
     backup: undefined,
+    signs: undefined,
+    group: report.group && { ...report.group, signs: undefined },
     trouble: undefined,
     notes: [],
     typedNotes: undefined,
