@@ -4,6 +4,8 @@ export const CURRENT_ORACLES: Readonly<
 >;
 export function oracleProgramPath(oracle: CurrentOracle, tool: string): string;
 export function isOracleInstalled(oracle: CurrentOracle): boolean;
+export const OLD_REDIS: string;
+export function isOldRedisInstalled(): boolean;
 export const HELM: string;
 export function isHelmInstalled(): boolean;
 export const MINIO: string;

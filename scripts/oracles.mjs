@@ -29,6 +29,14 @@ export function isOracleInstalled(oracle) {
   return stdout?.includes(` v=${series}`) ?? false;
 }
 
+/** Only a source of migrations. `VEDETTE_OLD_REDIS` may name the server of another release, such as Redis 5. */
+export const OLD_REDIS = process.env.VEDETTE_OLD_REDIS ?? join(DOWNLOADS, 'redis6', 'bin', 'redis-server');
+const OLD_REDIS_VERSION = '6.2.6';
+
+export function isOldRedisInstalled() {
+  return spawnSync(OLD_REDIS, ['--version']).status === 0;
+}
+
 export const HELM = join(DOWNLOADS, 'helm', 'bin', 'helm');
 const HELM_VERSION = '4.2.0';
 
@@ -59,6 +67,12 @@ function install(oracle) {
   if (isOracleInstalled(oracle)) return null;
   if (process.env[variable] !== undefined) return `${variable} names a directory without ${title}.`;
   return installPackage(title, oracle, `${prefix}-server=${version}`);
+}
+
+function installOldRedis() {
+  return isOldRedisInstalled()
+    ? null
+    : installPackage('Redis 6.2', 'redis6', `redis-server=${OLD_REDIS_VERSION}`);
 }
 
 function installHelm() {
@@ -94,7 +108,7 @@ function installPackage(title, folder, specification, flags = []) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const tools = [installHelm, installMinio, installActionlint, installWindowsNode];
+  const tools = [installOldRedis, installHelm, installMinio, installActionlint, installWindowsNode];
   for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), ...tools.map((each) => each())]) {
     if (problem === null) continue;
     console.error(problem);

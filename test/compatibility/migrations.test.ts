@@ -31,7 +31,8 @@ const CONTINUATIONS: readonly (readonly [phase: string, steps: readonly string[]
   ['exporting', ['cutover'], 'target'],
   ['releasing', ['rollback --yes'], 'source'],
   ['rolled-back', ['rollback --yes'], 'source'],
-  ['rolled-back', ['abort --yes', 'follow', 'cutover'], 'target'],
+  // These releases recorded no position of a rollback, and the source has had writes since.
+  ['rolled-back', ['abort --yes --discard-copy', 'follow', 'cutover'], 'target'],
 ];
 const KEYS_OF_A_PREFIX = 4;
 const SERVER_DISTANCE = 10_000;

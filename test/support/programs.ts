@@ -12,6 +12,7 @@ import {
   isActionlintInstalled,
   isHelmInstalled,
   isMinioInstalled,
+  isOldRedisInstalled,
   isOracleInstalled,
   WINDOWS_NODE,
   type CurrentOracle,
@@ -42,6 +43,11 @@ const PROGRAMS = {
   },
   redis8: currentOracle('redis8'),
   valkey9: currentOracle('valkey9'),
+  'old-redis': {
+    name: 'Redis 6.2',
+    howToGet: 'npm run fetch-oracles (needs micromamba)',
+    isInstalled: isOldRedisInstalled,
+  },
   minio: {
     name: 'MinIO',
     howToGet: 'npm run fetch-oracles (needs micromamba)',

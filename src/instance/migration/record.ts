@@ -38,9 +38,13 @@ export interface MigrationRecord {
   readonly id?: string;
   /** The address by which the operator has named the source. */
   readonly source?: string;
-  /** As JSON: the topology behind that address, and the addresses and ids of the source's servers. */
+  /** As JSON: the topology behind that address, and the addresses of the source's servers. */
   readonly topology?: string;
   readonly identity?: string;
+  /** As JSON: the identity of the source's dataset when it was copied. */
+  readonly dataset?: string;
+  /** As JSON: the label and the addresses of the target, which tell it from its clones. */
+  readonly target?: string;
   /** A random id of the one process that may send batches, and the number of its last batch. */
   readonly writer?: string;
   readonly batch?: string;
@@ -60,9 +64,11 @@ export interface MigrationRecord {
   readonly retainedFunctions?: string;
   /** Set if the source has been without a fence since the cutover, so that it may have writes of its own. */
   readonly unfenced?: string;
+  /** A digest of the source's write counters at a cutover without a complete fence. */
+  readonly quiet?: string;
   /** Set when `abort` begins to delete the copy. */
   readonly aborted?: string;
-  /** The run ids of the source's masters that a rollback has filled. */
+  /** As JSON: the identity of the source's dataset after a rollback has filled it. */
   readonly refilled?: string;
   /** A random id of the running cutover or rollback. */
   readonly operation?: string;
@@ -71,8 +77,12 @@ export interface MigrationRecord {
   readonly subjects?: string;
   /** No part of a migration: the marks of incomplete restores (restore-marks.ts). */
   readonly restores?: string;
+  /** As JSON: digests of the target's users at the cutover. */
+  readonly users?: string;
   /** The position of the last applied write in the stream of a source shard. */
   readonly [stream: `position:${number}`]: string | undefined;
+  /** The position of that shard's snapshot, from before its first key is stored. */
+  readonly [stream: `snapshot:${number}`]: string | undefined;
 }
 
 const recordShape = v.record(v.string(), v.string());

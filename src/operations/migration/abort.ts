@@ -1,16 +1,18 @@
 /** The step `abort`: deletes the copy in a target that does not serve, and makes it an ordinary empty group. */
 import { cleared, refusesClients, type MigrationRecord } from '../../instance/migration/record.js';
 import { counted } from '../monitoring/format.js';
-import { retrying, type TargetContext } from './context.js';
-import { MIN_SHARE_OF_KEYS } from './copying/copy-guard.js';
+import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import { isSameDeployment, SourceIdentity } from './identity.js';
+import { Losses } from './losses.js';
 import type { Confirm } from './rollback.js';
 import type { Side } from './side.js';
 import { EMPTYING } from './target/import-claim.js';
-import { fallbackRecords, nameInFallback } from './target/retention.js';
+import { describeClone } from './target/ownership.js';
+import { fallbackRecords } from './target/retention.js';
 import { isCompleteCopy, TargetState } from './target/state.js';
-import { MIN_OVERLAP, overlap } from './verifying/overlap.js';
+
+const DISCARD = 'To delete its data, and lose the writes that only it has, add --discard-copy.';
 
 export type SourceOpener = (record: MigrationRecord) => Promise<Side>;
 
@@ -26,12 +28,16 @@ export async function abort(
   const state = await retrying(context, () => TargetState.read(context.target));
   const { phase, operation } = state.first;
   if (phase === undefined) refuse('The target has no migration.');
-  if (phase !== 'rolled-back' && (phase !== 'importing' || operation !== undefined))
-    refuse(
-      'A cutover has begun, so the target may have the only current data. Use `vedette migrate rollback` first, or `cutover --source-lost` if the source is gone.',
-    );
-  const isComplete = phase === 'rolled-back' || isCompleteCopy(fallbackRecords(state));
-  if (openSource !== null && isComplete && state.keyCount > 0 && state.first.aborted === undefined)
+  if (phase !== 'rolled-back' && (phase !== 'importing' || operation !== undefined)) {
+    const clone = await retrying(context, () => describeClone(context.target, state));
+    if (clone === null)
+      refuse(
+        'A cutover has begun, so the target may have the only current data. Use `vedette migrate rollback` first, or `cutover --source-lost` if the source is gone.',
+      );
+    if (phase === 'complete') refuse(`${clone} It accepts writes, and has no migration.`);
+    if (openSource !== null) refuse(`${clone} ${DISCARD}`);
+  }
+  if (openSource !== null && state.keyCount > 0 && state.first.aborted === undefined)
     await protectLastCopy(context, state, openSource);
   await confirm(
     `This deletes the ${counted(state.keyCount, 'key')} and the functions of ${context.target.name}.`,
@@ -51,30 +57,24 @@ async function protectLastCopy(
   try {
     loss = await retrying(context, async () => {
       const source = await openSource(state.first);
-      return await findLoss(source, context.target, state).finally(() => source.close());
+      return await findLoss({ source, ...context }, state).finally(() => source.close());
     });
   } catch (thrown) {
     const { code, message } = asMigrationError(thrown);
     const retry =
       code === 'UNAVAILABLE' ? ' If it is restarting, failing over or moving a slot, try again later.' : '';
-    loss = `The source's keys cannot be checked (${message}).${retry} If it needs a login, TLS or another address, give --from and the source's options as for the other steps`;
+    loss = `The source's data cannot be checked (${message}).${retry} If it needs a login, TLS or another address, give --from and the source's options as for the other steps.`;
   }
-  if (loss !== null)
-    refuse(
-      `${loss}. The target may have the only copy. To continue with it, stop the source and use \`vedette migrate cutover --source-lost\`. To delete it, add --discard-copy.`,
-    );
+  if (loss === null) return;
+  const isComplete = state.first.phase === 'rolled-back' || isCompleteCopy(fallbackRecords(state));
+  const open = ' To continue with it, stop the source and use `vedette migrate cutover --source-lost`.';
+  refuse(`${loss} The target may have the only current copy.${isComplete ? open : ''} ${DISCARD}`);
 }
 
-/** Null if the source still has the copy's keys, or has run on and has about as many. */
-async function findLoss(source: Side, target: Side, state: TargetState): Promise<string | null> {
+async function findLoss(context: MigrationContext, state: TargetState): Promise<string | null> {
+  const { source } = context;
   const shards = await source.shards();
-  const identity = new SourceIdentity(source, state);
-  if (isSameDeployment(shards, state.shards) || (await identity.match(shards)) === 'other')
-    return `${source.name} is not the source of this migration`;
-  if (identity.isUninterrupted(shards) && (await source.keyCount(shards)) >= state.keyCount * MIN_OVERLAP)
-    return null;
-  const share = await overlap(target, source, (shard) => nameInFallback(state, shard));
-  return share >= MIN_SHARE_OF_KEYS
-    ? null
-    : `${source.name} has only ${Math.floor(100 * share)}% of the copy's keys`;
+  if (isSameDeployment(shards, state.shards) || !(await new SourceIdentity(source, state).isSource(shards)))
+    return `${source.name} is not the source of this migration.`;
+  return await new Losses(context, state).ofTarget(shards);
 }

@@ -19,7 +19,7 @@ export interface SideDescription {
 }
 
 export interface CheckReport {
-  readonly source: SideDescription & { readonly memoryBytes: number };
+  readonly source: SideDescription & { readonly memoryBytes: number | null };
   readonly target: SideDescription;
   readonly findings: readonly Finding[];
 }
@@ -70,7 +70,7 @@ function describe({ access }: Side, { masters }: Shards, keys: number): SideDesc
   const product = ['Vedette', 'Valkey'].find(versionOf) ?? 'Redis';
   return {
     topology: access.mode,
-    version: printable(`${product} ${versionOf(product) ?? ''}`),
+    version: printable(`${product} ${versionOf(product) ?? '(version unknown)'}`),
     masters: masters.map(({ address }) => formatAddress(address)),
     replicas: masters.flatMap(({ replicas }) => replicas.map(formatAddress)),
     keys,

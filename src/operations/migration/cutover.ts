@@ -3,8 +3,9 @@
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
-import { ID_LENGTH } from '../../instance/migration/record.js';
+import { cleared, ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
 import { memoryProblem } from './checking/capacity.js';
+import { INCOMPLETE_SOURCE } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';
 import { CopyGuard } from './copying/copy-guard.js';
 import { reasonForFullCopy } from './copying/resumption.js';
@@ -12,8 +13,11 @@ import { asMigrationError, MigrationError, refuse, unavailable } from './errors.
 import {
   expectFenceable,
   expectNoForeignFence,
+  expectOneMaster,
+  expectStrongFence,
   NO_FENCE,
   refuseForeignFence,
+  refuseWeakFence,
   setFence,
   undoCutover,
   UNDOING,
@@ -23,12 +27,14 @@ import {
 import { MigrationFollower } from './follow.js';
 import { SourceIdentity } from './identity.js';
 import { prepareWithoutSource } from './lost-source.js';
-import { writeCounters } from './scan-copy.js';
 import { Census, expectNoKeysWithoutSlots } from './source/census.js';
 import { hasOwnFence, isFenced } from './source/fence.js';
 import type { Inventory } from './source/inventory.js';
+import { UserRollback } from './source/user-rollback.js';
+import { writeCounters } from './source/write-counters.js';
 import { copyAccess } from './target/access-copy.js';
 import { catchUp } from './target/catch-up.js';
+import { describeClone } from './target/ownership.js';
 import { fallbackRecords } from './target/retention.js';
 import { isCompleteCopy, TargetState } from './target/state.js';
 import { verify, verifyKeys, type KeyName } from './verify.js';
@@ -45,6 +51,8 @@ const INCOMPLETE_SCAN = 'The copy by SCAN is not complete. Run `vedette migrate 
 export interface CutoverOptions extends FenceOptions {
   readonly verifies: boolean;
   readonly isSourceLost: boolean;
+  /** The operator accepts a fence that a restart removes, or that scripts can pass. */
+  readonly allowsWeakFence?: boolean;
 }
 
 export interface CutoverResult extends FenceReport {
@@ -146,6 +154,7 @@ export class Cutover {
       refuse('A copy by SCAN receives no later writes. Keep the writers stopped, and add --writers-stopped.');
     if (state.first.scanned !== undefined && state.hasRetainedKeys) refuse(INCOMPLETE_SCAN);
     if (options.areWritersStopped) this.counters = await writeCounters(context.source);
+    else if (options.allowsWeakFence !== true) await expectStrongFence(context, inventory);
     await this.expectCapacity(state);
   }
 
@@ -171,12 +180,17 @@ export class Cutover {
     this.expectOwnTurn(before, interrupted);
     const present = await this.refreshed(inventory, before);
     expectNoOpenSlot(present);
+    const begun = { operation, users: await UserRollback.digests(context, before), ...before.owner };
     this.mayBeFenced = true;
-    if (options.areWritersStopped) await before.update(0, { operation });
+    if (options.areWritersStopped) await before.update(0, begun);
     else {
       this.fencedAtMs ??= context.platform.clock.monotonicMs();
-      this.report = await setFence(context, before, present, { operation });
+      this.report = await setFence(context, before, present, begun);
+      if (options.allowsWeakFence !== true)
+        refuseWeakFence(present, this.report.unsaved, this.report.scriptable);
     }
+    const isScriptable = this.report.scriptable.length > 0;
+    if (isScriptable) this.counters = await writeCounters(context.source);
     const isFollowed = before.first.scanned === undefined;
     const state = isFollowed ? await this.awaitWrites() : await this.confirmScan(before);
     if (changing.length > 0) expectEqual(await verifyKeys(context, changing), START_AGAIN);
@@ -186,10 +200,13 @@ export class Cutover {
     if (!options.areWritersStopped && !last.servers.every(isFenced))
       unavailable('A server of the source has restarted or joined without the fence.');
     await new CountCheck(context, new Census(last), isFollowed).expectNoShortfall();
-    if (options.areWritersStopped && this.counters !== (await writeCounters(context.source)))
+    if (
+      (options.areWritersStopped || isScriptable) &&
+      this.counters !== (await writeCounters(context.source))
+    )
       refuse('A client still writes to the source. Stop it, and run the cutover again.');
     this.expectOwnTurn(state, operation);
-    await state.open();
+    await state.open({ quiet: this.counters ?? '' });
   }
 
   /** After the commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
@@ -224,15 +241,25 @@ export class Cutover {
   }
 
   private async openWithoutSource(): Promise<void> {
-    const state = await prepareWithoutSource(this.context, this.options);
+    const { context } = this;
+    const isClone = (await describeClone(context.target, await TargetState.read(context.target))) !== null;
+    const state = await prepareWithoutSource(context, this.options, isClone);
     await this.expectCapacity(state);
+    // If the source returns, it may have writes that never reached the target.
+    const fields: MigrationRecord = { unfenced: '1', quiet: '', ...state.owner };
+    if (!isClone) return await state.open(fields);
+    // The first shard keeps its record until the end, so that the step can be repeated.
     await state.open();
+    for (const [shard, record] of [...state.records.entries()].toReversed())
+      await state.update(shard, cleared(record));
   }
 
   /** Reads the servers again. Refuses if they cannot get this migration's fence. */
   private async refreshed(earlier: Inventory, { first }: TargetState): Promise<Inventory> {
     const inventory = await this.context.source.inventory(earlier);
     const [master] = inventory.servers;
+    expectOneMaster(inventory);
+    if (inventory.servers.some(({ info }) => info.has('restore_incomplete'))) refuse(INCOMPLETE_SOURCE);
     expectNoForeignFence(inventory, first);
     if (first.operation === undefined && isFenced(master) && !hasOwnFence(master, first))
       refuseForeignFence(master.name);

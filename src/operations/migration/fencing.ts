@@ -1,18 +1,24 @@
 /** Sets and removes the source's fence for a cutover or a rollback. The target stores what is needed to undo it. */
 import { formatAddress } from '../../client/address.js';
+import { rangesOf } from '../../client/cluster-nodes.js';
 import type { MigrationRecord } from '../../instance/migration/record.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
+import type { Side } from './side.js';
 import {
-  fence,
+  fenceCommands,
   formerIn,
   formerSettingsOf,
   hasForeignFence,
   isFenced,
-  saveSettings,
-  unfence,
+  saveCommands,
+  unfenceCommands,
+  type FormerSettings,
 } from './source/fence.js';
-import { describeProblems, type Inventory, type ServerProblem } from './source/inventory.js';
+import { describeProblems, isMaster, type Inventory, type SourceServer } from './source/inventory.js';
+import { isOldRedis } from './source/old-redis.js';
+import { deleteSavedUsers, restoreUsers, restrictUsers, saveUsers } from './source/read-fence.js';
+import { isRefusal, sendToEach, type ServerProblem } from './source/server-calls.js';
 import { TargetState } from './target/state.js';
 
 /** In place of the id of an operation: the fence of an uncommitted cutover is being removed, so no cutover may rely on it. */
@@ -28,12 +34,23 @@ export interface FenceReport {
   readonly fenced: readonly string[];
   /** A restart removes the fence of these servers, because they cannot rewrite their configuration files. */
   readonly unsaved: readonly string[];
+  /** These servers still serve reads, because they have no ACL or refuse to change it. */
+  readonly readable: readonly string[];
+  /** Those of them at which scripts can still write. */
+  readonly scriptable: readonly string[];
   readonly unreachable: readonly string[];
   /** Only `vedette serve` establishes this. Other servers show neither their included files nor their command lines. */
   readonly survivesRestart: boolean;
 }
 
-export const NO_FENCE: FenceReport = { fenced: [], unsaved: [], unreachable: [], survivesRestart: false };
+export const NO_FENCE: FenceReport = {
+  fenced: [],
+  unsaved: [],
+  readable: [],
+  scriptable: [],
+  unreachable: [],
+  survivesRestart: false,
+};
 
 export function expectFenceable(
   { source }: MigrationContext,
@@ -54,6 +71,57 @@ export function expectFenceable(
   refuse(
     `${describeProblems(unreachable)} cannot be fenced, and could accept writes later. Make it reachable, add its real address to --from, or stop it for good and add --ignore-unreachable.`,
   );
+}
+
+/** Just after a failover the former master still accepts writes, which the target does not get. */
+export function expectOneMaster({ servers }: Inventory): void {
+  const masters = servers.filter(isMaster);
+  // Outside a cluster every master claims the same range.
+  const slotsOf = ({ nodes }: SourceServer) =>
+    rangesOf(nodes.find(({ flags }) => flags.has('myself')) ?? { slots: ['0'] });
+  for (const [index, master] of masters.entries()) {
+    const rival = masters
+      .slice(index + 1)
+      .find((other) =>
+        slotsOf(master).some((a) => slotsOf(other).some((b) => a.first <= b.last && b.first <= a.last)),
+      );
+    if (rival !== undefined)
+      refuse(
+        `${master.name} and ${rival.name} are both masters of the same keys, so each may have writes that the other lacks. Run the step again when the failover has ended, and one is a replica.`,
+      );
+  }
+}
+
+/** Saves the present configuration, to find out before writes pause whether the fence could be saved. */
+export async function expectStrongFence({ source }: MigrationContext, inventory: Inventory): Promise<void> {
+  const { servers } = inventory;
+  const failures = await sendToEach(source.servers, servers, saveCommands);
+  if (!failures.every(isRefusal)) unavailable(`${describeProblems(failures)} cannot be fenced.`);
+  const scriptable = servers
+    .filter(({ info, users }) => isOldRedis(info) && users === null)
+    .map(({ name }) => name);
+  refuseWeakFence(inventory, failures.length === 0 ? [] : [describeProblems(failures)], scriptable);
+}
+
+/** Refuses unless both lists are empty, or no script has run at the servers of the second one. */
+export function refuseWeakFence(
+  { servers }: Inventory,
+  unsaved: readonly string[],
+  scriptable: readonly string[],
+): void {
+  const consent =
+    'To accept that applications may write there after the cutover, and lose those writes, add --allow-weak-fence.';
+  if (unsaved.length > 0)
+    refuse(
+      `A restart would remove the fence of ${unsaved.join(', ')}, because it cannot be saved. Give the server a writable configuration file, or plan to stop it for good. ${consent}`,
+    );
+  const inUse = servers.find(
+    ({ name, info }) => scriptable.includes(name) && info.get('number_of_cached_scripts') !== '0',
+  );
+  if (inUse !== undefined)
+    refuse(
+      `${inUse.name} has scripts, and the fence cannot stop their writes without an ACL before Redis 7.0. Stop the clients that run them. ${consent}`,
+    );
 }
 
 export function expectNoForeignFence({ servers }: Inventory, record: MigrationRecord): void {
@@ -78,42 +146,74 @@ export async function setFence(
     former: JSON.stringify({ ...formerIn(state.first), ...formerSettingsOf(servers) }),
     ...changes,
   });
-  const failures = await source.run(fence(servers, state.first));
+  const failures = await sendToEach(source.servers, servers, (server) => fenceCommands(server, state.first));
   if (failures.length > 0) {
     const text = `${describeProblems(failures)} cannot be fenced.`;
-    if (failures.some(({ reason }) => /^(ERR|NOPERM) /.test(reason)))
-      refuse(`${text} Stop the writers, and add --writers-stopped.`);
+    if (failures.some(isRefusal)) refuse(`${text} Stop the writers, and add --writers-stopped.`);
     unavailable(text);
   }
-  const unsaved = await source.run(saveSettings(servers));
+  const readable = await fenceReads(source, servers);
+  const unsaved = await sendToEach(source.servers, servers, saveCommands);
   return {
     fenced: servers.map(({ name }) => name),
     unsaved: namesOf(unsaved),
+    readable: readable.map(({ name }) => name),
+    scriptable: readable.filter(({ info }) => isOldRedis(info)).map(({ name }) => name),
     unreachable: namesOf(unreachable),
     survivesRestart: servers.every(({ isServed }) => isServed),
   };
 }
 
-export async function removeFence({ source, onEvent }: MigrationContext, state: TargetState): Promise<void> {
-  const record = state.first;
-  await state.awaitReplicas();
-  const all = (await source.inventory()).servers;
-  const servers = all.filter((server) => !hasForeignFence(server, record));
-  const former = formerIn(record);
-  const failures = await source.run(unfence(servers.filter(isFenced), former));
-  if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
-  // An interrupted attempt may have removed the fence without saving that.
-  const changed = servers.filter(
-    (server) => (isFenced(server) || server.name in former) && server.info.get('config_file'),
-  );
-  const unsaved = namesOf(await source.run(saveSettings(changed)));
-  const absent = Object.keys(former).filter(
-    (name) => !all.some((server) => server.name === name || server.isServed),
-  );
-  for (const name of [...unsaved, ...absent]) {
-    const text = `${name} may still have the fence in its configuration. Check that its min-replicas-to-write is ${former[name]?.[0] ?? 0}.`;
-    onEvent({ event: 'warning', text });
+/** Resolves to the servers that do not allow it. */
+async function fenceReads(source: Side, servers: readonly SourceServer[]): Promise<SourceServer[]> {
+  let fenced = servers.filter(({ users }) => users !== null);
+  for (const commandsFor of [saveUsers, restrictUsers]) {
+    const failures = await sendToEach(source.servers, fenced, commandsFor);
+    if (!failures.every(isRefusal)) unavailable(`${describeProblems(failures)} cannot be fenced.`);
+    fenced = fenced.filter((server) => !failures.some(({ address }) => address === server.address));
+    if (fenced.length > 0) source.readAs(fenced[0].login);
   }
+  return servers.filter((server) => !fenced.includes(server));
+}
+
+export async function removeFence(context: MigrationContext, state: TargetState): Promise<void> {
+  await state.awaitReplicas();
+  const all = (await context.source.inventory()).servers;
+  const former = formerIn(state.first);
+  const own = all.filter((server) => !hasForeignFence(server, state.first));
+  await unfence(context, own, former);
+  for (const name of Object.keys(former))
+    if (!all.some((server) => server.name === name || server.isServed)) warnOfFence(context, name, former);
+}
+
+/** Writes come last, so that a server with a part of the fence still counts as fenced. */
+export async function unfence(
+  context: Pick<MigrationContext, 'source' | 'onEvent'>,
+  servers: readonly SourceServer[],
+  former: FormerSettings,
+): Promise<void> {
+  const { source } = context;
+  const allowWrites = (server: SourceServer) => (isFenced(server) ? unfenceCommands(server, former) : []);
+  for (const commandsFor of [restoreUsers, deleteSavedUsers, allowWrites]) {
+    const failures = await sendToEach(source.servers, servers, commandsFor);
+    if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
+  }
+  source.readAs(undefined);
+  // An interrupted attempt may have removed the fence without saving that.
+  const changed = servers.filter((server) => isFenced(server) || server.name in former);
+  const unsaved = await sendToEach(source.servers, changed, (server) =>
+    saveCommands(server).filter(([name]) => name !== 'CONFIG' || server.info.get('config_file') !== ''),
+  );
+  for (const name of namesOf(unsaved)) warnOfFence(context, name, former);
+}
+
+function warnOfFence(
+  { onEvent }: Pick<MigrationContext, 'onEvent'>,
+  name: string,
+  former: FormerSettings,
+): void {
+  const text = `${name} may still have the fence in its configuration, and users that the rollback has changed. Check that its min-replicas-to-write is ${former[name]?.[0] ?? 0}, and its ACL LIST.`;
+  onEvent({ event: 'warning', text });
 }
 
 /**

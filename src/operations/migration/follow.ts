@@ -4,14 +4,16 @@
  */
 import { delay } from '../../base/platform/delay.js';
 import { formatAddress, sameAddress } from '../../client/address.js';
+import type { Position } from '../backup/format/types.js';
 import { currentReplica } from '../backup/taking/replica-choice.js';
-import { isNode, type ServerState } from '../backup/taking/server-state.js';
+import { isNode, UNKNOWN_REPLID, type ServerState } from '../backup/taking/server-state.js';
 import { RETRY_PAUSE_MS, retrying, type MigrationContext } from './context.js';
 import { CopyGuard } from './copying/copy-guard.js';
 import { hasBacklogFor, reasonForFullCopy } from './copying/resumption.js';
 import { ShardCopier, type Route } from './copying/shard-copier.js';
 import { SourceFeed } from './copying/source-feed.js';
 import { CopyOutdated } from './copying/stream-router.js';
+import { formatDataset, readDataset } from './datasets.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import { SourceIdentity } from './identity.js';
 import type { Shards } from './side.js';
@@ -19,7 +21,8 @@ import { expectNoKeysWithoutSlots } from './source/census.js';
 import { copyAccess } from './target/access-copy.js';
 import { BatchLink } from './target/batch-link.js';
 import { ImportClaim } from './target/import-claim.js';
-import { TargetState, type StreamPosition } from './target/state.js';
+import type { StreamPosition } from './target/positions.js';
+import { TargetState } from './target/state.js';
 
 const POLL_MS = 500;
 /** A replica that lags for this long is replaced by its master. */
@@ -115,12 +118,17 @@ export class MigrationFollower {
     const state = await claim.take(unclaimed, new SourceIdentity(source, unclaimed).fieldsFor(first, false));
     // The source is read after the claim, so that no stored position is newer than its offsets.
     const shards = await source.shards();
-    const match = await guard.admit(state, shards);
+    const isSame = await guard.admit(state, shards);
+    if (shards.masters.some(({ replid }) => replid === UNKNOWN_REPLID))
+      refuse(
+        'The source shows no replication id. Stop its writers, and use `vedette migrate copy --writers-stopped`.',
+      );
     const openSlot = shards.openSlot ?? state.shards.openSlot;
     if (openSlot !== null) unavailable(openSlot);
     if (isNode(shards.masters[0])) await expectNoKeysWithoutSlots(source, shards.masters[0]);
     if (shards.masters.some(isShuttingDown)) unavailable('the source is shutting down');
-    const origin = new SourceIdentity(source, state).fieldsFor(shards, match !== 'other');
+    const dataset = formatDataset(await readDataset(source, shards));
+    const origin = { dataset, ...new SourceIdentity(source, state).fieldsFor(shards, isSame) };
     const reason = this.outdatedReason ?? reasonForFullCopy(state, shards);
     if (reason === null) {
       await claim.retentionOf(state).discard();
@@ -129,8 +137,6 @@ export class MigrationFollower {
     }
     if (!this.mayCopy)
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
-    // A loading server has only some of its keys, and refuses this command.
-    for (const { address } of shards.masters) await source.servers.call(address, ['PING']);
     await guard.expectReplaceable(state, shards);
     const keepsFormer = await guard.keepsFormer(state);
     if (state.first.copy !== undefined)
@@ -171,7 +177,11 @@ export class MigrationFollower {
     let readyCount = 0;
     const run = async (copier: ShardCopier, stream: number): Promise<never> => {
       const stored = state.positionsOf(stream);
-      const accept = (keys: number): void => this.guard.expectKeys(shards, stream, keys);
+      const accept = (start: Position): Promise<void> =>
+        this.guard.expectSnapshotOf(shards, stream, start).catch((error: unknown) => {
+          this.avoidsReplicas = true;
+          throw error;
+        });
       const positions = await (stored === null ? copier.copy(this.progress, accept) : copier.resume(stored));
       if (++readyCount < copiers.length) return await copier.follow(positions);
       this.guard.endConsent();

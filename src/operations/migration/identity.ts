@@ -1,14 +1,21 @@
-/** The target records which servers its source has. Every step compares that with the servers behind `--from` before it acts. */
+/**
+ * The target records which servers its source has. Every step compares that with the servers behind `--from` before it acts.
+ * Whether those still have the data is another question (losses.ts).
+ */
 import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { MigrationRecord } from '../../instance/migration/record.js';
+import { isSameGroup } from '../../replication/dataset/comparison.js';
+import { identityInInfo } from '../../replication/dataset/info-fields.js';
 import { answersOf } from '../backup/taking/masters.js';
-import { isNode, readServer, type ServerState } from '../backup/taking/server-state.js';
+import { readServer, UNKNOWN_REPLID } from '../backup/taking/server-state.js';
+import { parseDataset } from './datasets.js';
 import { refuse } from './errors.js';
 import type { Shards, Side } from './side.js';
 import { formerIn, hasOwnFence } from './source/fence.js';
 import type { Inventory } from './source/inventory.js';
+import { parsePosition } from './target/positions.js';
 import { formatTopology, parseTopology } from './source/topology.js';
 import type { TargetState } from './target/state.js';
 
@@ -17,18 +24,10 @@ const identityShape = v.object({
   masters: addresses,
   /** Every server that was seen during the migration. */
   servers: addresses,
-  /** The masters' run ids and cluster node ids. */
-  ids: v.array(v.string()),
+  /** The masters' replication ids. */
   histories: v.array(v.string()),
 });
-export type Identity = v.InferOutput<typeof identityShape>;
-
-/**
- * - `proven`: a recorded process or node, this migration's fence, or a recorded address with a recorded history
- * - `address`: only the address is known, as after a restart or when another server has got it
- * - `other`: a shared history alone proves nothing, because every clone has it too
- */
-export type Match = 'proven' | 'address' | 'other';
+type Identity = v.InferOutput<typeof identityShape>;
 
 export function recordedAddresses(record: MigrationRecord): HostAndPort[] {
   return identityIn(record)?.servers ?? [];
@@ -41,66 +40,52 @@ export class SourceIdentity {
   ) {}
 
   /** @throws MigrationError unless the side is the recorded source */
-  async expect(shards: Shards, inventory?: Inventory): Promise<Match> {
-    const match = await this.match(shards, inventory);
-    if (match !== 'other') return match;
-    return refuse(
+  async expect(shards: Shards, inventory?: Inventory): Promise<void> {
+    if (await this.isSource(shards, inventory)) return;
+    refuse(
       `${this.source.name} is not the source of this migration. Give --from ${this.state.first.source}, or correct --to.`,
     );
   }
 
-  /** @throws MigrationError if both sides are the same */
-  async match(shards: Shards, inventory?: Inventory): Promise<Match> {
-    const { source } = this;
+  /** A shared history is not enough, because every clone has it too. @throws MigrationError if both sides are the same */
+  async isSource(shards: Shards, inventory?: Inventory): Promise<boolean> {
     const record = this.state.first;
     expectTwoSides(shards, this.state.shards);
     const identity = identityIn(record);
-    if (shards.masters.flatMap(idsOf).some((id) => identity?.ids.includes(id))) return 'proven';
-    if (inventory !== undefined && hasOwnFence(inventory.servers[0], record)) return 'proven';
-    const positions = Object.entries(record).filter(([name]) => name.startsWith('position:'));
-    const histories = [
-      ...(identity?.histories ?? []),
-      ...positions.map(([, at]) => String(at).split(' ')[0]),
-    ];
-    const sharesHistory = shards.masters.some(({ replid, parent }) =>
-      histories.some((id) => id === replid || id === parent?.replid),
+    const positions = shards.masters.flatMap(
+      (_, stream) => parsePosition(record[`position:${stream}`]) ?? [],
     );
+    const replids = [...(identity?.histories ?? []), ...positions.map(({ replid }) => replid)];
+    // Only one process is ever master under a replication id.
+    if (shards.masters.some(({ replid }) => replid !== UNKNOWN_REPLID && replids.includes(replid)))
+      return true;
+    const recorded = parseDataset(record.dataset);
+    const isSame = recorded && isSameGroup(identityInInfo(shards.masters[0].info), recorded);
+    if (isSame === true) return true;
     // Release 0.5.0 recorded no replicas, so only the history identifies a promoted one.
-    if (identity === null && sharesHistory) return 'proven';
-    if (!this.hasKnownAddress(shards)) return 'other';
-    if (source.access.mode === 'server' && (await this.hasOtherMaster(shards))) return 'other';
-    return sharesHistory ? 'proven' : 'address';
+    if (
+      identity === null &&
+      shards.masters.some(({ parent }) => parent !== null && replids.includes(parent.replid))
+    )
+      return true;
+    const hasFence = isSame === null && inventory !== undefined && hasOwnFence(inventory.servers[0], record);
+    return (hasFence || this.hasKnownAddress(shards)) && !(await this.hasOtherMaster(shards));
   }
 
-  /** Whether the recorded processes are still the masters, so that no restart or failover can have lost data. */
-  isUninterrupted({ masters }: Shards): boolean {
-    const ids = identityIn(this.state.first)?.ids ?? [];
-    return masters.every(({ info }) => ids.includes(info.get('run_id') ?? ''));
-  }
-
-  /** Whether another process has taken the address of a recorded master. */
-  hasRestarted({ address, info }: ServerState): boolean {
-    const identity = identityIn(this.state.first);
-    return (
-      identity?.masters.some((each) => sameAddress(each, address)) === true &&
-      !identity.ids.includes(info.get('run_id') ?? '')
-    );
-  }
-
-  /** The fields that make these masters the source. @param isSame false: the servers of the recorded source are forgotten */
+  /** The fields that name both sides. @param isSame false: the servers of the recorded source are forgotten */
   fieldsFor(shards: Shards, isSame: boolean): MigrationRecord {
     const { source } = this;
     const record = this.state.first;
     const identity: Identity = {
       masters: shards.masters.map(({ address }) => address),
       servers: withServersOf(shards, isSame ? recordedAddresses(record) : []),
-      ids: shards.masters.flatMap(idsOf),
       histories: shards.masters.map(({ replid }) => replid),
     };
     // A fallback does not replace what an earlier step knew.
     const keepsTopology = isSame && source.hints.gap !== undefined && record.topology !== undefined;
     return {
       identity: JSON.stringify(identity),
+      ...this.state.owner,
       ...(keepsTopology ? {} : { source: source.name, topology: formatTopology(source.access) }),
     };
   }
@@ -114,7 +99,7 @@ export class SourceIdentity {
       : { identity: JSON.stringify({ ...identity, servers }) };
   }
 
-  private hasKnownAddress({ masters }: Shards): boolean {
+  private hasKnownAddress({ masters }: Pick<Shards, 'masters'>): boolean {
     const { name, access } = this.source;
     const record = this.state.first;
     const topology = parseTopology(record.topology);
@@ -129,11 +114,18 @@ export class SourceIdentity {
     );
   }
 
-  /** A replica that was promoted while its master still serves is a clone, not a successor. */
-  private async hasOtherMaster({ masters: [master] }: Shards): Promise<boolean> {
-    const others = identityIn(this.state.first)?.masters.filter((each) => !sameAddress(each, master.address));
-    const states = await answersOf((others ?? []).map((address) => readServer(this.source.servers, address)));
-    return states.some(({ isMaster, info }) => isMaster && info.get('run_id') !== master.info.get('run_id'));
+  /** A copy or a promoted replica whose master still serves is a clone, not a successor. */
+  private async hasOtherMaster({ masters }: Shards): Promise<boolean> {
+    const { servers, access } = this.source;
+    // Sentinels and clusters know their masters better than the record does.
+    if (access.mode !== 'server' && this.hasKnownAddress({ masters })) return false;
+    const others = identityIn(this.state.first)?.masters.filter(
+      (each) => !masters.some(({ address }) => sameAddress(each, address)),
+    );
+    const states = await answersOf((others ?? []).map((address) => readServer(servers, address)));
+    return states.some(
+      ({ isMaster, replid }) => isMaster && !masters.some((master) => master.replid === replid),
+    );
   }
 }
 
@@ -147,10 +139,6 @@ export function expectTwoSides(source: Shards, target: Shards): void {
 
 function identityIn({ identity = '' }: MigrationRecord): Identity | null {
   return parseJson(identity, identityShape);
-}
-
-function idsOf(master: ServerState): string[] {
-  return [master.info.get('run_id'), isNode(master) ? master.myself.id : undefined].flatMap((id) => id ?? []);
 }
 
 function withServersOf({ masters }: Shards, known: readonly HostAndPort[]): HostAndPort[] {

@@ -14,10 +14,15 @@ import { ImportClaim } from './target/import-claim.js';
 import { fallbackRecords } from './target/retention.js';
 import { isCompleteCopy, TargetState } from './target/state.js';
 
-/** Resolves to the state to open. @throws MigrationError */
+/**
+ * Resolves to the state to open.
+ * @param isClone the source belongs to another target, so it may go on
+ * @throws MigrationError
+ */
 export async function prepareWithoutSource(
   context: MigrationContext,
   options: FenceOptions,
+  isClone: boolean,
 ): Promise<TargetState> {
   const { source, target, onEvent } = context;
   const state = await TargetState.read(target);
@@ -28,8 +33,8 @@ export async function prepareWithoutSource(
   const seedsOf = ({ topology }: MigrationRecord): readonly HostAndPort[] =>
     parseTopology(topology)?.seeds ?? [];
   const seeds = [...source.access.seeds, ...seedsOf(state.first), ...seedsOf(records[0])];
-  await expectSilence(context, seeds, options, '');
-  if (!options.ignoresUnreachable)
+  if (!isClone) await expectSilence(context, seeds, options, '');
+  if (!isClone && !options.ignoresUnreachable)
     await expectSilence(
       context,
       [state.first, records[0]].flatMap(recordedAddresses),

@@ -3,17 +3,17 @@
  * `releasing` is the commit. From then on the source may have new writes, so a repetition copies again only with consent.
  */
 import { quoteBytes } from '../../base/resp/ascii.js';
-import { OWN_USER_PREFIX } from '../../base/resp/observers.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
 import { counted } from '../monitoring/format.js';
 import { rehearse, type FlushCommand } from './checking/rehearsal.js';
 import { retrying, type MigrationContext } from './context.js';
 import { copyBack } from './copying/copy-back.js';
-import { MIN_SHARE_OF_KEYS } from './copying/copy-guard.js';
+import { formatDataset, readDataset } from './datasets.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
   expectFenceable,
   expectNoForeignFence,
+  expectOneMaster,
   removeFence,
   setFence,
   undoCutover,
@@ -21,19 +21,20 @@ import {
   type FenceOptions,
 } from './fencing.js';
 import { expectTwoSides, SourceIdentity } from './identity.js';
-import { writeCounters } from './scan-copy.js';
+import { Losses } from './losses.js';
 import type { Shards } from './side.js';
-import { Census, countKeys } from './source/census.js';
-import { fenceWords, hasOwnFence, isFenced } from './source/fence.js';
+import { Census } from './source/census.js';
+import { fenceCommands, hasOwnFence, isFenced } from './source/fence.js';
 import { FunctionTransfer } from './source/functions.js';
 import type { Inventory } from './source/inventory.js';
 import { SourceSnapshots } from './source/snapshots.js';
+import { UserRollback } from './source/user-rollback.js';
+import { writeCounters } from './source/write-counters.js';
 import { TargetState } from './target/state.js';
 import { verify } from './verify.js';
 import { expectEqual } from './verifying/differences.js';
-import { MIN_OVERLAP, overlap } from './verifying/overlap.js';
 
-const REPLACE = "To replace the source's data all the same, add --replace-source.";
+const REPLACE = "To replace the source's data, and lose what only it has, add --replace-source.";
 
 export interface RollbackOptions extends FenceOptions {
   /** The operator consents to replacing the source's data without evidence that the target has their successors. */
@@ -85,79 +86,60 @@ export class Rollback {
       (await retrying(context, () => this.lossSinceCopy(state))) !== null;
     if (phase !== 'releasing' || copiesAgain) {
       expectNoForeignFence(inventory, state.first);
+      expectOneMaster(inventory);
+      const loss = copiesAgain ? null : await retrying(context, () => this.lossOfSource(state, inventory));
+      if (loss !== null && options.replacesSource !== true) refuse(`${loss} ${REPLACE}`);
+      if (loss !== null) context.onEvent({ event: 'warning', text: loss });
       if (!options.areWritersStopped) expectFenceable(context, inventory, options);
       for (const text of inventory.remarks) context.onEvent({ event: 'warning', text });
       const rehearsal = await retrying(context, async () => ({
         counters: await writeCounters(context.target),
         flush: await rehearse(context, inventory, this.usesFence(inventory)),
       }));
-      await this.ask(state, hasStayedFenced(state, inventory));
+      await this.ask(state, inventory);
       await this.replaceData(state.first, rehearsal);
     }
     await retrying(context, () => this.release());
     return 'rolled-back';
   }
 
-  /** Refuses without evidence that the target has succeeded this source, and has data to replace its own. */
+  /** Refuses unless the target has a migration from this source. */
   async expectOwnSource(state: TargetState, inventory: Inventory): Promise<void> {
     const { source, target } = this.context;
-    const { phase } = state.first;
     const shards = await source.shards();
-    const hasFence = isFenced(inventory.servers[0]);
-    const hasConsent = this.options.replacesSource === true;
     expectTwoSides(shards, state.shards);
-    if (phase === undefined) {
-      // `vedette group take-over` of release 0.5.0 left a fence, but no record.
-      expectNoForeignFence(inventory, {});
-      const isPossible = hasFence && state.keyCount > 0;
-      if (isPossible && (hasConsent || descendsFrom(state.shards, shards))) return;
-      refuse(
-        `No migration from ${source.name} to ${target.name} is known. Give --from and --to as for the cutover.` +
-          (isPossible
-            ? ' After a `vedette group take-over` that has left no record, add --replace-source.'
-            : ''),
-      );
-    }
-    await new SourceIdentity(source, state).expect(shards, inventory);
-    if (hasConsent || (phase !== 'complete' && phase !== 'exporting')) return;
-    const keys = await source.keyCount(shards);
-    if (state.keyCount < keys * MIN_OVERLAP)
-      refuse(
-        `The target may have lost data: it has ${counted(state.keyCount, 'key')}, and a rollback would delete the ${keys} of the source. ${REPLACE}`,
-      );
-    if (!hasStayedFenced(state, inventory) && (await overlap(source, target)) < MIN_OVERLAP)
-      refuse(
-        `${source.name} has been without a fence since the cutover, and the target lacks most of its keys. ${REPLACE}`,
-      );
+    if (state.first.phase !== undefined)
+      return await new SourceIdentity(source, state).expect(shards, inventory);
+    // `vedette group take-over` of release 0.5.0 left a fence, but no record.
+    expectNoForeignFence(inventory, {});
+    const isPossible = isFenced(inventory.servers[0]) && state.keyCount > 0;
+    if (isPossible && this.options.replacesSource === true) return;
+    refuse(
+      `No migration from ${source.name} to ${target.name} is known. Give --from and --to as for the cutover.` +
+        (isPossible ? ` Nothing shows that the target has the source's writes. ${REPLACE}` : ''),
+    );
+  }
+
+  private async lossOfSource(state: TargetState, inventory: Inventory): Promise<string | null> {
+    return await new Losses(this.context, state).ofSource(await this.context.source.shards(), inventory);
   }
 
   private usesFence({ servers }: Inventory): boolean {
     return !this.options.areWritersStopped || servers.some(isFenced);
   }
 
-  private async ask({ keyCount, shards }: TargetState, hasFence: boolean): Promise<void> {
-    const { source, target } = this.context;
-    const keys = await retrying(this.context, async () => source.keyCount(await source.shards()));
-    const [[known], [users]] = await retrying(this.context, async () => [
-      await source.servers.pipeline((await source.shards()).masters[0].address, [['ACL', 'USERS']]),
-      await target.servers.pipeline(shards.masters[0].address, [['ACL', 'USERS']]),
-    ]);
-    const added =
-      Array.isArray(known) && Array.isArray(users)
-        ? users.map(String).filter((name) => !known.includes(name))
-        : [];
-    for (const name of added.filter((each) => !each.startsWith(OWN_USER_PREFIX)))
-      this.context.onEvent({
+  private async ask(state: TargetState, inventory: Inventory): Promise<void> {
+    const { context } = this;
+    const { source, target } = context;
+    const keys = await retrying(context, async () => source.keyCount(await source.shards()));
+    const users = await retrying(context, () => UserRollback.plan(context, state, inventory));
+    for (const name of users.missing)
+      context.onEvent({
         event: 'warning',
-        text: `The source lacks the user ${quoteBytes(name)}, and a rollback copies no users.`,
-      });
-    if (!hasFence)
-      this.context.onEvent({
-        event: 'warning',
-        text: 'The source has been without a fence, so any writes that it has accepted since the cutover are lost.',
+        text: `The source does not get the target's user ${quoteBytes(name)}.`,
       });
     await this.confirm(
-      `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${keyCount} of ${target.name}. Neither accepts writes meanwhile.`,
+      `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${state.keyCount} of ${target.name}. Neither accepts writes meanwhile.`,
     );
   }
 
@@ -192,17 +174,31 @@ export class Rollback {
     expectNoForeignFence(inventory, state.first);
     if (usesFence) {
       expectFenceable(context, inventory, options);
-      await setFence(context, state, inventory);
+      // A server may have lost its fence while the operator was asked.
+      const hasOpened = !isClosed(inventory);
+      await setFence(context, state, inventory, hasOpened ? { unfenced: '1' } : {});
+    }
+    if (options.replacesSource !== true) {
+      const loss = await this.lossOfSource(state, inventory);
+      if (loss !== null) refuse(`${loss} ${REPLACE}`);
     }
     const shards = await source.shards();
     const origin = new SourceIdentity(source, state).fieldsFor(shards, true);
-    await state.inOrder((shard) => state.update(shard, { phase: 'exporting', operation, ...origin }));
+    await state.inOrder((shard) =>
+      state.update(shard, { phase: 'exporting', operation, unfenced: '', ...origin }),
+    );
     await state.awaitReplicas();
     // The target's clients may have written something that the source cannot take.
     const isRehearsed = counters !== null && counters === (await writeCounters(target));
     if (!isRehearsed) await rehearse(context, inventory, usesFence);
+    await this.returnUsers(state);
     this.hasChangedSource = true;
-    await copyBack(context, state, usesFence ? fenceWords(inventory.servers[0], state.first) : null, flush);
+    await copyBack(
+      context,
+      state,
+      usesFence ? fenceCommands(inventory.servers[0], state.first) : null,
+      flush,
+    );
     const verification = await verify(context);
     const differences = verification.differences.filter(({ kind }) => kind !== 'library');
     const libraryCount = verification.differences.length - differences.length;
@@ -214,9 +210,16 @@ export class Rollback {
       },
       'Make sure that the source has no other writers and evicts no keys, and run the rollback again.',
     );
+    // Read before the snapshots, so that a restart from them contains it.
+    const filled = formatDataset(await readDataset(source, shards));
     await (await SourceSnapshots.of(context, inventory)).renew();
     if (runsOf(await source.shards()) !== runsOf(shards)) unavailable('a master of the source has changed');
-    await state.update(0, { phase: 'releasing', refilled: runsOf(shards) });
+    await state.update(0, { phase: 'releasing', refilled: filled });
+  }
+
+  private async returnUsers(state: TargetState): Promise<void> {
+    const { context } = this;
+    await (await UserRollback.plan(context, state, await context.source.inventory())).apply();
   }
 
   /** Resolves to a sentence about the state that it leaves. */
@@ -237,29 +240,19 @@ export class Rollback {
 
   /** Describes what a restart or a failover of the source has lost since the data were copied back; null if nothing. */
   async lossSinceCopy(state: TargetState): Promise<string | null> {
-    const { source, target } = this.context;
-    const shards = await source.shards();
-    if (state.first.refilled === runsOf(shards)) return null;
-    const [kept, copied] = await Promise.all([
-      countKeys(source, shards.masters),
-      countKeys(target, state.shards.masters),
-    ]);
-    const isComplete =
-      kept.persistentKeys >= copied.persistentKeys * MIN_SHARE_OF_KEYS &&
-      (await overlap(target, source)) >= MIN_SHARE_OF_KEYS;
-    return isComplete
-      ? null
-      : `The source has restarted or failed over since the rollback copied the data, and lacks many of the target's ${counted(copied.keys, 'key')}.`;
+    return await new Losses(this.context, state).ofTarget(await this.context.source.shards());
   }
 
   private async release(): Promise<void> {
     const { context } = this;
     const state = await TargetState.read(context.target);
     if (state.first.phase !== 'releasing') return;
+    const inventory = await context.source.inventory();
     const loss = await this.lossSinceCopy(state);
-    if (loss !== null && isClosed(await context.source.inventory()))
-      refuse(`${loss} To copy them again, add --replace-source.`);
+    if (loss !== null && isClosed(inventory)) refuse(`${loss} To copy them again, add --replace-source.`);
     const functions = await FunctionTransfer.plan(context);
+    // A closed target still accepts changes of its users.
+    await this.returnUsers(state);
     await removeFence(context, state);
     // A script cannot load functions, so they have to wait until the fence is gone.
     const problem = await functions.apply();
@@ -283,15 +276,6 @@ function isClosed(inventory: Inventory): boolean {
   return new Census(inventory).masters.every(isFenced);
 }
 
-function hasStayedFenced({ first }: TargetState, inventory: Inventory): boolean {
-  return first.unfenced === undefined && isClosed(inventory);
-}
-
 function runsOf({ masters }: Shards): string {
   return masters.map(({ info }) => info.get('run_id')).join();
-}
-
-/** Whether a group began as a replica of the source, and has had no failover since. */
-function descendsFrom(target: Shards, source: Shards): boolean {
-  return target.masters.every(({ parent }) => source.masters.some(({ replid }) => replid === parent?.replid));
 }

@@ -3,7 +3,7 @@ import { keySlot, SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { NodeView } from '../../client/cluster-nodes.js';
-import { infoFields, keyCountIn, type InfoFields } from '../../client/info.js';
+import type { InfoFields } from '../../client/info.js';
 import { NO_OWNER, ownersOf } from '../../client/slot-owners.js';
 import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
 import { TargetLink } from '../backup/restoring/target-link.js';
@@ -12,7 +12,9 @@ import { isNode, type ServerState } from '../backup/taking/server-state.js';
 import type { Servers } from '../backup/taking/servers.js';
 import { unavailable } from './errors.js';
 import { takeInventory, type Inventory } from './source/inventory.js';
-import { runProcedure, type Procedure } from './source/procedure.js';
+import { countDatabases, keysIn, type ServerKeys } from './source/key-counts.js';
+import { enableSavedLogin, hasReadFence, SAVED_PREFIX } from './source/read-fence.js';
+import { sendToEach } from './source/server-calls.js';
 import { confinedPlatform, serversAtSentinels } from './source/topology.js';
 
 export class Shards {
@@ -51,6 +53,8 @@ export interface SideHints {
   readonly remembered?: readonly HostAndPort[];
   /** Why the side may have servers that cannot be found. */
   readonly gap?: string;
+  /** The operator accepts that reading the side makes it evict keys. */
+  readonly allowsEviction?: boolean;
 }
 
 export class Side {
@@ -65,6 +69,7 @@ export class Side {
     readonly hints: SideHints,
   ) {
     this.servers = finder.servers;
+    this.servers.acceptsPartialInfo = true;
   }
 
   static async open(platform: Platform, name: string, access: Source, hints: SideHints = {}): Promise<Side> {
@@ -78,13 +83,21 @@ export class Side {
     return new Shards(states);
   }
 
-  async info(address: HostAndPort, ...sections: readonly string[]): Promise<InfoFields> {
-    return infoFields((await this.servers.call(address, ['INFO', ...sections]))[0]);
+  info(address: HostAndPort, ...sections: readonly string[]): Promise<InfoFields> {
+    return this.servers.info(address, sections);
+  }
+
+  /** @param info its default sections, if they were just read */
+  async keysAt(address: HostAndPort, info?: InfoFields): Promise<ServerKeys> {
+    return (
+      keysIn(info ?? (await this.info(address))) ??
+      (await this.withLinks([{ address }], ([link]) => countDatabases(link)))
+    );
   }
 
   async keyCount({ masters }: Shards): Promise<number> {
-    const infos = await Promise.all(masters.map(({ address }) => this.info(address, 'keyspace')));
-    return infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+    const counts = await Promise.all(masters.map(({ address }) => this.keysAt(address)));
+    return counts.reduce((sum, { total }) => sum + total, 0);
   }
 
   /** Lends a pipeline to each master. */
@@ -105,7 +118,10 @@ export class Side {
     }
   }
 
-  /** @param earlier saves asking the sentinels again, and waiting for the servers that did not answer */
+  /**
+   * From then on this process can read through the fence.
+   * @param earlier saves asking the sentinels again, and waiting for the servers that did not answer
+   */
   async inventory(earlier?: Inventory): Promise<Inventory> {
     const shards = await this.shards();
     // The inventory of `vedette serve` follows no lists, so it needs the masters without slots from here.
@@ -115,20 +131,23 @@ export class Side {
       earlier === undefined
         ? await serversAtSentinels(this.platform, this.access)
         : { listed: earlier.servers.map(({ address }) => address), remarks: earlier.remarks };
-    const found = await this.run(
-      takeInventory(masters, {
-        listed,
-        remembered: earlier === undefined ? this.hints.remembered : [],
-        failed: earlier?.unreachable,
-      }),
-    );
+    const found = await takeInventory(this.servers, masters, {
+      listed,
+      remembered: earlier === undefined ? this.hints.remembered : [],
+      failed: earlier?.unreachable,
+    });
     const missing = found.unreachable.find(({ address }) => masters.includes(address));
     if (missing !== undefined) unavailable(`${formatAddress(missing.address)}: ${missing.reason}`);
+    const fenced = found.servers.filter(hasReadFence);
+    this.readAs(fenced.at(0)?.login);
+    // After a failure the reads are refused, with their own message.
+    await sendToEach(this.servers, fenced, enableSavedLogin);
     return { ...found, remarks: [...remarks, ...found.remarks] };
   }
 
-  run<Result>(procedure: Procedure<Result>): Promise<Result> {
-    return new Promise((resolve) => runProcedure(this.servers, procedure, resolve));
+  /** @param login the user whose saved form may read through the fence */
+  readAs(login: string | undefined): void {
+    this.servers.preferredUser = login === undefined ? null : SAVED_PREFIX + login;
   }
 
   close(): void {

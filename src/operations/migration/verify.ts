@@ -7,6 +7,7 @@ import { retrying, type MigrationContext } from './context.js';
 import { unavailable } from './errors.js';
 import { expectTwoSides, SourceIdentity } from './identity.js';
 import { Census } from './source/census.js';
+import { expectRoomToRead } from './source/eviction-watch.js';
 import { describeProblems } from './source/inventory.js';
 import { KeyReader, mergedLibraries } from './source/key-reading.js';
 import type { DumpedKey } from './source/value-reader.js';
@@ -52,6 +53,8 @@ export function verify(context: MigrationContext): Promise<Verification> {
     if (state.hasRetainedKeys)
       unavailable('A new full copy is not complete. Run `vedette migrate follow` or `copy`.');
     if (state.shards.openSlot !== null) unavailable(state.shards.openSlot);
+    // A rollback has just filled the source, and the target keeps all data.
+    if (state.first.phase !== 'exporting') await expectRoomToRead(source);
     if (shards.isCluster && census.inventory.unreachable.length > 0)
       onEvent({
         event: 'warning',
@@ -86,6 +89,7 @@ class Verifier {
   private database = 0;
   private isFollowed = false;
   private hasCaughtUp = false;
+  private mayExpireLater = false;
 
   constructor(
     private readonly context: MigrationContext,
@@ -96,6 +100,8 @@ class Verifier {
   async run(compare: (verifier: Verifier) => Promise<void>): Promise<Verification> {
     const { first } = await TargetState.read(this.context.target);
     this.isFollowed = first.phase === 'importing' && first.scanned === undefined;
+    this.mayExpireLater =
+      this.source.streamsRelativeExpiry && first.scanned === undefined && first.phase !== 'exporting';
     await this.awaitTarget();
     await compare(this);
     for (const text of await this.source.evictionWarnings()) this.context.onEvent({ event: 'warning', text });
@@ -211,7 +217,7 @@ class Verifier {
   }
 
   private compare(wanted: DumpedKey | null, found: DumpedKey | null): DifferenceKind | null {
-    return differenceOf(this.context.platform.clock.nowMs(), wanted, found);
+    return differenceOf(this.context.platform.clock.nowMs(), wanted, found, this.mayExpireLater);
   }
 
   private report(difference: Difference): void {

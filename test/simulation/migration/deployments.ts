@@ -27,6 +27,7 @@ export class Deployments {
     other: ['other'],
   };
   readonly clusterSide: SideName | null;
+  private hasClone = false;
 
   constructor(
     readonly layout: Layout,
@@ -177,6 +178,37 @@ export class Deployments {
 
   replaceSnapshot(name: string, text: string): void {
     this.world.member(name).host.disk.put(this.snapshotPath(name), text);
+  }
+
+  /** The files of a server by their relative paths, without its configuration. */
+  volumeOf(name: string, directory = ''): Map<string, string> {
+    const { disk } = this.world.member(name).host;
+    const entries = disk.list(`/${name}${directory}`).flatMap((entry): [string, string][] => {
+      const path = `${directory}/${entry}`;
+      const text = disk.text(`/${name}${path}`);
+      return text === null ? [...this.volumeOf(name, path)] : entry.endsWith('.conf') ? [] : [[path, text]];
+    });
+    return new Map(entries);
+  }
+
+  /** Kills the server. */
+  replaceVolume(name: string, volume: ReadonlyMap<string, string>): void {
+    const { disk } = this.world.member(name).host;
+    this.world.kill(name);
+    for (const path of this.volumeOf(name).keys()) disk.unlink(`/${name}${path}`);
+    for (const [path, text] of volume) disk.put(`/${name}${path}`, text);
+  }
+
+  /** Starts the server `clone` anew, from a copy of a server's files. Returns its address. */
+  clone(original: string): string {
+    const { world } = this;
+    if (!this.hasClone)
+      world.add({ name: 'clone', kind: 'server', port: PORT, lines: basicServerLines(null) });
+    this.hasClone = true;
+    world.call(original, 'SAVE');
+    this.replaceVolume('clone', new Map([['/dump.rdb', this.snapshotOf(original)!]]));
+    this.start(['clone']);
+    return this.addressOf('clone');
   }
 
   private snapshotPath(name: string): string {

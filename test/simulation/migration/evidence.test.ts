@@ -1,47 +1,12 @@
 /** No step destroys data or lifts a fence without evidence. The rules of invariants.ts hold throughout. */
 import { describe, expect, test } from 'vitest';
-import type { Step } from '../../../src/apps/vedette/migrate/migrate-command.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
-import { basicServerLines, MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';
+import { MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';
 import { PORT } from '../../support/cluster-world.js';
-import { Deployments, type Layout } from './deployments.js';
-import { Invariants } from './invariants.js';
-import { Operator, type Flags } from './operator.js';
+import { migration } from './scripted-migration.js';
 
 const libraryOf = (name: string): string =>
   `#!lua name=${name}\nredis.register_function('${name}', function() return 1 end)`;
-
-function migration(layout: Layout = 'servers') {
-  const deployments = new Deployments(layout, 'evidence');
-  const { world } = deployments;
-  const invariants = new Invariants(deployments, false);
-  const operator = new Operator(deployments, invariants, {});
-  const call = (name: string, line: string) => world.call(name, ...line.split(' '));
-  /** Resolves to the output. A follower has the status null, and is killed when it has caught up. */
-  const run = async (status: number | null, step: Step, flags?: Flags): Promise<string> => {
-    const running = await operator.finish(operator.start(step, flags));
-    running.kill();
-    expect(running.status, running.output).toBe(status);
-    return running.output.replaceAll(/\s+/g, ' ');
-  };
-  const addServer = (name: string, master: string | null = null): string => {
-    world.add({ name, kind: 'server', port: PORT, lines: basicServerLines(master && world.address(master)) });
-    world.advance(500);
-    return deployments.addressOf(name);
-  };
-  const restartEmpty = (): void => {
-    for (const name of ['s1', 's2']) world.kill(name);
-    for (const name of ['s1', 's2']) world.member(name).host.disk.removeTree(`/${name}/dump.rdb`);
-    deployments.start(['s1', 's2'], 1500);
-  };
-  const overflowBacklog = (): void => {
-    for (let count = 0; count < 8; count++) call('s1', `SET large ${'x'.repeat(30_000)}`);
-    call('s1', 'DEL large');
-  };
-  const pairs = Array.from({ length: 1500 }, (_, number) => `key:${number} ${number}`);
-  if (layout !== 'from-cluster') call('s1', `MSET ${pairs.join(' ')}`);
-  return { deployments, world, invariants, operator, call, run, addServer, restartEmpty, overflowBacklog };
-}
 
 describe('the identity of a migration', { timeout: 60_000 }, () => {
   test('tells a detached replica from its source, although they share their history', async () => {
@@ -68,14 +33,14 @@ describe('the identity of a migration', { timeout: 60_000 }, () => {
     await run(null, 'follow');
     restartEmpty();
     call('s1', 'DEBUG POPULATE 4000 stranger');
-    expect(await run(1, 'follow')).toContain('only 0%');
+    expect(await run(1, 'follow')).toContain('may lack writes that only the target has');
     expect(call('t1', 'DBSIZE')).toBe(1500);
     await run(null, 'follow', { replaceCopy: true });
     expect(call('t1', 'DBSIZE')).toBe(4000);
   });
 
   test('keeps a cutover finished when the target is empty, and does not empty the source from it', async () => {
-    const { call, run, addServer } = migration();
+    const { deployments, call, run, addServer } = migration();
     await run(null, 'follow');
     await run(0, 'cutover');
     call('t1', 'FLUSHALL');
@@ -83,7 +48,7 @@ describe('the identity of a migration', { timeout: 60_000 }, () => {
     expect(await run(2, 'copy', { writersStopped: true })).toContain('has completed a cutover');
     expect(await run(2, 'follow', { from: addServer('new') })).toContain('--replace-copy');
     expect(await run(1, 'rollback')).toContain('--replace-source');
-    expect([call('s1', 'DBSIZE'), call('t1', 'DEL a')]).toEqual([1500, 0]);
+    expect([deployments.dataAt(['s1']).size, call('t1', 'DEL a')]).toEqual([1500, 0]);
     await run(0, 'rollback', { replaceSource: true });
     expect(call('s1', 'DBSIZE')).toBe(0);
   });
@@ -158,7 +123,7 @@ describe('a complete copy', { timeout: 60_000 }, () => {
   });
 
   test('is kept if one small shard of the source loses its keys', async () => {
-    const { deployments, call, run } = migration('from-cluster');
+    const { deployments, world, call, run } = migration('from-cluster');
     for (const [tag, count] of [
       ['b', 300],
       ['a', 5],
@@ -166,8 +131,10 @@ describe('a complete copy', { timeout: 60_000 }, () => {
       for (let number = 0; number < count; number++)
         call(deployments.ownerOf('source', tag)!, `SET {${tag}}${number} 1`);
     await run(null, 'follow');
-    call(deployments.ownerOf('source', 'a')!, 'FLUSHALL');
-    expect(await run(1, 'follow')).toContain('0 keys instead of 5');
+    const owner = deployments.ownerOf('source', 'a')!;
+    world.kill(owner);
+    deployments.start([owner], 3000);
+    expect(await run(1, 'follow')).toContain('writes that only the target has');
     expect(call('t1', 'DBSIZE')).toBe(305);
   });
 
@@ -179,7 +146,9 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     world.pause('s1');
     expect(await run(1, 'abort', recorded)).toMatch(/cannot be checked.*try again later/);
     restartEmpty();
-    expect(await run(1, 'abort', recorded)).toMatch(/only 0% of the copy's keys.*--discard-copy/);
+    expect(await run(1, 'abort', recorded)).toMatch(
+      /lacks writes that only the target has, because it is empty.*--discard-copy/,
+    );
     expect(call('t1', 'DBSIZE')).toBe(1500);
     invariants.isAborting = true;
     await run(0, 'abort', { discardCopy: true });
@@ -201,15 +170,6 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     await run(0, 'abort', loginWith('right'));
   });
 
-  test('in the source is not replaced by a target that has lost most keys', async () => {
-    const { call, run } = migration();
-    await run(null, 'follow');
-    await run(0, 'cutover');
-    for (const line of ['FLUSHALL', 'SET new 1']) call('t1', line);
-    expect(await run(1, 'rollback')).toContain('--replace-source');
-    expect(call('s1', 'DBSIZE')).toBe(1500);
-  });
-
   test('is not replaced by an older snapshot with the same keys', async () => {
     const { deployments, world, call, run } = migration();
     await run(null, 'follow');
@@ -217,7 +177,7 @@ describe('a complete copy', { timeout: 60_000 }, () => {
     await run(null, 'follow');
     for (const name of ['s1', 's2']) world.kill(name);
     deployments.start(['s1', 's2'], 1500);
-    expect(await run(1, 'follow')).toMatch(/restarted without an AOF.*--replace-copy/);
+    expect(await run(1, 'follow')).toMatch(/lacks writes that only the target has.*--replace-copy/);
     expect(call('t1', 'GET key:1')).toBe('later');
   });
 
@@ -232,14 +192,14 @@ describe('a complete copy', { timeout: 60_000 }, () => {
   });
 
   test('does not replace the later keys of a source that was fenced again', async () => {
-    const { invariants, call, run } = migration();
+    const { deployments, invariants, call, run } = migration();
     await run(null, 'follow');
     await run(0, 'cutover');
     invariants.isAborting = true;
-    for (const line of ['CONFIG SET min-replicas-to-write 0', 'FLUSHALL', 'SET later 1']) call('s1', line);
+    for (const line of ['CONFIG SET min-replicas-to-write 0', 'SET key:1 later']) call('s1', line);
     await run(0, 'cutover');
-    expect(await run(1, 'rollback')).toMatch(/without a fence.*--replace-source/);
-    expect(call('s1', 'GET later')).toBe('1');
+    expect(await run(1, 'rollback')).toMatch(/without a complete fence.*--replace-source/);
+    expect(deployments.dataAt(['s1']).get('key:1')).toBe('later');
   });
 
   test('goes to the source again if that has lost it before its fence was removed', async () => {

@@ -108,7 +108,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'complete-copy',
   },
   'any server counts as the recorded source': {
-    apply: () => patch(SourceIdentity, 'match', () => () => Promise.resolve('proven')),
+    apply: () => patch(SourceIdentity, 'isSource', () => () => Promise.resolve(true)),
     layouts: ['servers'],
     rule: 'complete-copy',
   },

@@ -7,7 +7,7 @@ import { addLoginOptions } from '../login-flags.js';
 import { countFrom, millisecondsFrom } from '../option-values.js';
 import { addTlsOptions, useDefaultAuthority, type TlsFlags } from '../tls-flags.js';
 
-export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort';
+export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort' | 'unfence';
 
 /** The usual flags for the login and TLS are the target's. */
 export interface MigrateFlags extends LoginFlags, TlsFlags {
@@ -34,6 +34,8 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly replaceCopy?: true;
   readonly replaceSource?: true;
   readonly discardCopy?: true;
+  readonly allowWeakFence?: true;
+  readonly allowEviction?: true;
   readonly verify?: true;
   readonly yes?: true;
 }
@@ -45,7 +47,11 @@ const IGNORE_UNREACHABLE = [
 ] as const;
 const REPLACE_COPY = [
   '--replace-copy',
-  "replace the target's copy, although the source is another one or has far fewer keys",
+  "replace the target's copy, although the source is another one or may lack its writes",
+] as const;
+const ALLOW_EVICTION = [
+  '--allow-eviction',
+  'read a source that may evict keys to make room for the replies',
 ] as const;
 
 export function addMigrateCommands(
@@ -64,11 +70,14 @@ export function addMigrateCommands(
   const add = (step: Step, description: string): Command => {
     const command = migrate.command(step).description(description);
     addSourceOptions(command, step !== 'abort');
-    command.requiredOption(
-      '--to <address>',
-      'the target: a member as HOST, HOST:PORT or URL, or a comma-separated list',
-    );
-    return addTlsOptions(addLoginOptions(command))
+    if (step !== 'unfence') {
+      command.requiredOption(
+        '--to <address>',
+        'the target: a member as HOST, HOST:PORT or URL, or a comma-separated list',
+      );
+      addTlsOptions(addLoginOptions(command));
+    }
+    return command
       .option('--timeout <time>', 'reply timeout for each server', millisecondsFrom(1), 3000)
       .option(
         '--wait <time>',
@@ -92,12 +101,17 @@ export function addMigrateCommands(
   add('follow', 'copy the data, then replicate new writes until the cutover').option(...REPLACE_COPY);
   add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC')
     .requiredOption(...WRITERS_STOPPED)
-    .option(...REPLACE_COPY);
-  add('verify', 'compare the keys, values, expiry times and functions of both sides');
+    .option(...REPLACE_COPY)
+    .option(...ALLOW_EVICTION);
+  add('verify', 'compare the keys, values, expiry times and functions of both sides').option(
+    ...ALLOW_EVICTION,
+  );
   add('cutover', 'fence the source, wait for its last write, and open the target')
     .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE)
+    .option('--allow-weak-fence', 'accept a fence that a restart removes, or that scripts can pass')
+    .option(...ALLOW_EVICTION)
     .addOption(
       new Option(
         '--source-lost',
@@ -106,15 +120,16 @@ export function addMigrateCommands(
     );
   add('rollback', "undo a cutover: copy the target's data to the source, and remove the fence")
     .option('--yes', "replace the source's data without asking")
-    .option(
-      '--replace-source',
-      "replace them even without evidence that the target's data have succeeded them",
-    )
+    .option('--replace-source', 'replace them although the target may lack writes of the source')
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE);
   add('abort', 'delete the copy before a cutover or after a rollback, and open the empty target')
     .option('--yes', 'delete it without asking')
-    .option('--discard-copy', 'delete it although the source does not answer, or lacks its keys');
+    .option('--discard-copy', 'delete it although the source does not answer, or may lack its writes');
+  add('unfence', 'remove the fence of a source whose target is lost').option(
+    '--yes',
+    'remove it without asking',
+  );
 }
 
 function addSourceOptions(command: Command, isRequired: boolean): void {

@@ -58,7 +58,7 @@ export function checkLines({ source, target, findings }: CheckReport): string[] 
     `${version} ${TOPOLOGIES[topology]}, ${counted(masters.length, 'master')}, ${counted(replicas.length, 'replica')}, ${counted(keys, 'key')}`;
   const isBlocked = findings.some(({ severity }) => severity === 'blocker');
   return [
-    `Source: ${describe(source)}, ${formatBytes(source.memoryBytes)}`,
+    `Source: ${describe(source)}, ${source.memoryBytes === null ? 'size unknown' : formatBytes(source.memoryBytes)}`,
     `Target: ${describe(target)}`,
     ...findings.map(findingLine),
     isBlocked ? 'The migration cannot start.' : 'The migration can start.',
@@ -87,6 +87,8 @@ export function verificationLines({ keys, differenceCount, differences, changing
 export function cutoverLines({
   fenced,
   unsaved,
+  readable,
+  scriptable,
   unreachable,
   survivesRestart,
   pauseMs,
@@ -97,11 +99,15 @@ export function cutoverLines({
   const restart =
     unsaved.length === 0
       ? saved
-      : `Warning: a restart removes the fence of ${unsaved.join(', ')}, where CONFIG REWRITE has failed.`;
+      : `Warning: a restart removes the fence of ${unsaved.join(', ')}, which cannot save it.`;
   return [
     ...(fenced.length === 0
       ? ['The source is not fenced, so keep its writers stopped.']
       : [`Fenced ${fenced.join(', ')}.`, restart]),
+    ...readable.map(
+      (name) =>
+        `Warning: ${name} still serves stale reads${scriptable.includes(name) ? ', and lets scripts write' : ''}, because it has no ACL or refuses to change it.`,
+    ),
     ...unreachable.map((name) => `Warning: ${name} is not fenced, and must stay stopped.`),
     `The target accepts writes.${pauseMs === null ? '' : ` They paused for ${formatDuration(pauseMs)}.`}`,
   ];

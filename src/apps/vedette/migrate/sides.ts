@@ -26,7 +26,7 @@ import { targetOfMembers } from '../serve/member-target.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
 import type { MigrateFlags } from './migrate-command.js';
 
-type SideFlags = LoginFlags & TlsFlags & Pick<MigrateFlags, 'timeout' | 'name'>;
+type SideFlags = LoginFlags & TlsFlags & Pick<MigrateFlags, 'timeout' | 'name' | 'allowEviction'>;
 type Warn = (text: string) => void;
 
 export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: Warn): Promise<Side> {
@@ -73,6 +73,7 @@ export function openSource(
   const own: SideFlags = {
     timeout: flags.timeout,
     name: flags.name,
+    allowEviction: flags.allowEviction,
     user,
     password,
     sentinelUser: flags.sourceSentinelUser ?? (sentinelPassword === undefined ? user : undefined),
@@ -130,7 +131,8 @@ async function openSide(
     ...(topology.mode === 'server' ? [addresses[0], ...recordedAddresses(record)] : []),
   ];
   const seeds = [...topology.seeds, ...sentinels];
-  return await Side.open(platform, name, { ...login, ...topology, seeds }, { gap, remembered });
+  const hints = { gap, remembered, allowsEviction: flags.allowEviction };
+  return await Side.open(platform, name, { ...login, ...topology, seeds }, hints);
 }
 
 /** Tries the next address if one is unavailable, or leads to sentinels that cannot be used. */

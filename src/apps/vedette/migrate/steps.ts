@@ -16,10 +16,12 @@ import {
   type MigrationErrorCode,
 } from '../../../operations/migration/errors.js';
 import { MigrationFollower } from '../../../operations/migration/follow.js';
-import { SourceIdentity, type Match } from '../../../operations/migration/identity.js';
+import { SourceIdentity } from '../../../operations/migration/identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
 import { copyByScan } from '../../../operations/migration/scan-copy.js';
+import { describeClone } from '../../../operations/migration/target/ownership.js';
 import { TargetState } from '../../../operations/migration/target/state.js';
+import { unfenceSource } from '../../../operations/migration/unfence.js';
 import { verify, type KeyName, type Verification } from '../../../operations/migration/verify.js';
 import { PasswordFileError } from '../../vedette-cli/password-file.js';
 import { isConfirmed } from '../confirmation.js';
@@ -91,6 +93,14 @@ async function connectAndRun(
 ): Promise<Result> {
   const onEvent = eventPrinter(platform, screen);
   const onWarning = (text: string): void => onEvent({ event: 'warning', text });
+  if (step === 'unfence') {
+    const source = await openSource(platform, flags, {}, onWarning);
+    const context = { platform, source, onEvent, waitMs: flags.wait };
+    const unfenced = await unfenceSource(context, confirm).finally(() => source.close());
+    const line =
+      unfenced.length === 0 ? 'The source has no fence.' : `Removed the fence of ${unfenced.join(', ')}.`;
+    return { fields: { unfenced }, lines: [line] };
+  }
   const target = await openTarget(platform, flags, onWarning);
   try {
     const common = { platform, target, onEvent, waitMs: flags.wait };
@@ -117,7 +127,7 @@ async function connectAndRun(
 async function run(
   context: MigrationContext,
   state: TargetState,
-  step: Exclude<Step, 'abort'>,
+  step: Exclude<Step, 'abort' | 'unfence'>,
   flags: MigrateFlags,
   confirm: Confirm,
 ): Promise<Result> {
@@ -126,6 +136,7 @@ async function run(
     ignoresUnreachable: flags.ignoreUnreachable === true,
   };
   const replacesCopy = flags.replaceCopy === true;
+  const isClone = await admitTarget(context, state, step, flags);
   switch (step) {
     case 'check': {
       const report = await check(context, { sampleSize: flags.sample ?? 0 });
@@ -133,7 +144,7 @@ async function run(
       return { status: isBlocked ? FINDINGS_STATUS : 0, fields: report, lines: checkLines(report) };
     }
     case 'follow':
-      return await follow(context, state, replacesCopy);
+      return await follow(context, state, replacesCopy, isClone);
     case 'copy':
       return (
         (await blockersOf(context, step, replacesCopy)) ??
@@ -145,6 +156,7 @@ async function run(
       const result = await new Cutover(context, {
         verifies: flags.verify === true,
         isSourceLost: flags.sourceLost === true,
+        allowsWeakFence: flags.allowWeakFence === true,
         ...fencing,
       }).run();
       return { fields: result, lines: cutoverLines(result) };
@@ -160,14 +172,39 @@ async function run(
   }
 }
 
-async function follow(context: MigrationContext, state: TargetState, replacesCopy: boolean): Promise<Result> {
+/** A clone of the target may only leave its migration, or begin one of its own. Resolves to whether it is one. */
+async function admitTarget(
+  context: MigrationContext,
+  state: TargetState,
+  step: Step,
+  { sourceLost }: MigrateFlags,
+): Promise<boolean> {
+  const clone = await retrying(context, () => describeClone(context.target, state));
+  if (clone === null) return false;
+  if (state.first.phase === 'complete')
+    return ['check', 'follow', 'copy'].includes(step) || sourceLost || refuse(`${clone} Correct --to.`);
+  return (
+    sourceLost ??
+    refuse(
+      `${clone} Correct --to. To let the clone accept writes with the data that it has, use \`vedette migrate cutover --source-lost\`; that changes neither the source nor its target.`,
+    )
+  );
+}
+
+async function follow(
+  context: MigrationContext,
+  state: TargetState,
+  replacesCopy: boolean,
+  isClone: boolean,
+): Promise<Result> {
   const { source } = context;
   const { first, keyCount, isOneCopy } = state;
   const hasSameName = first.source === source.name;
   // A supervisor may start the command again after the cutover.
-  if (first.phase === 'complete' && !(replacesCopy && keyCount === 0)) {
-    const match = async (): Promise<Match> => new SourceIdentity(source, state).match(await source.shards());
-    if (hasSameName || (await retrying(context, match)) !== 'other')
+  if (first.phase === 'complete' && !isClone && !(replacesCopy && keyCount === 0)) {
+    const isSource = async (): Promise<boolean> =>
+      new SourceIdentity(source, state).isSource(await source.shards());
+    if (hasSameName || (await retrying(context, isSource)))
       return { fields: { outcome: 'cutover' }, lines: [CUT_OVER] };
   }
   const isResumed =

@@ -119,7 +119,7 @@ export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'i
   const isSame = (field: string): boolean => now.get(field) === info.get(field);
   // A master takes a new id without a fork when it makes or frees its backlog.
   const hasForked = !isSame('master_replid') && now.get('second_repl_offset') !== '-1';
-  if (!isSame('run_id') || now.get('role') !== 'master' || hasForked)
+  if (!isSame('run_id') || now.get('role') === 'slave' || hasForked)
     throw new RestoreError(
       'UNAVAILABLE',
       `the master at ${link.name} has changed, and may lack writes of the restore`,

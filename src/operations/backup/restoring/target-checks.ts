@@ -359,7 +359,7 @@ async function refuseFenced({ link, info }: Master): Promise<void> {
   throw new RestoreError(
     'REFUSED',
     `${link.name} was fenced by a migration, with ${FENCE[0]} ${FENCE[1]}. \`vedette migrate rollback\` copies the data back and removes the fence. ` +
-      `To restore a backup instead, first send CONFIG SET ${FENCE[0]} 0 to this server and its replicas.`,
+      `To restore a backup instead, first run \`vedette migrate unfence\`.`,
   );
 }
 

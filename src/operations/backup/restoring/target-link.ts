@@ -6,7 +6,7 @@ import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CommandWriter, encodeCommand } from '../../../base/resp/command-writer.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
-import type { Servers, Words } from '../taking/servers.js';
+import { SECTIONS_REFUSED, type Servers, type Words } from '../taking/servers.js';
 import { RestoreError } from './errors.js';
 
 /** These errors end when a failover, a start or the move of a slot is over. */
@@ -29,6 +29,7 @@ export class TargetLink {
   private failure: RestoreError | null = null;
   private heartbeat: Timer | null = null;
   private isPinging = false;
+  private takesSections = true;
   private wake = (): void => undefined;
 
   private constructor(
@@ -90,8 +91,15 @@ export class TargetLink {
     return reply;
   }
 
+  /** A server that refuses the sections gives its default ones. */
   async info(...sections: Words): Promise<InfoFields> {
-    return infoFields(textOf(await this.call('INFO', ...sections)));
+    if (this.takesSections) {
+      const reply = await this.ask(['INFO', ...sections]);
+      if (reply.type !== 'error') return infoFields(textOf(reply));
+      if (!SECTIONS_REFUSED.test(reply.text)) throw this.refusal(reply.text, 'INFO');
+      this.takesSections = false;
+    }
+    return infoFields(textOf(await this.call('INFO')));
   }
 
   /** The error for an error reply. */

@@ -3,6 +3,7 @@ import { REVISION_SECTION } from '../../../instance/administration/access-origin
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
 import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Position } from '../format/types.js';
 import { sourceError, type Servers } from './servers.js';
 
@@ -24,22 +25,44 @@ export interface NodeState extends ServerState {
   readonly nodes: readonly NodeView[];
 }
 
-const INFO = ['INFO', 'server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
+/** Stands for the position of a server that shows none, with `Servers.acceptsPartialInfo`. */
+export const UNKNOWN_REPLID = '';
+
+const SECTIONS = ['server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
+const NODES = ['CLUSTER', 'NODES'];
 
 /** @throws BackupError */
 export async function readServer(servers: Servers, address: HostAndPort): Promise<ServerState> {
-  const [info] = await servers.call(address, INFO);
-  return stateOf(address, infoFields(info));
+  const info = await servers.info(address, SECTIONS);
+  return stateOf(servers, address, info.has('role') ? info : await servers.info(address, []));
 }
 
 /** @throws BackupError */
 export async function readNode(servers: Servers, address: HostAndPort): Promise<NodeState> {
-  const replies = (await servers.call(address, ['MULTI'], INFO, ['CLUSTER', 'NODES'], ['EXEC'])).at(-1);
-  const [info, lines] = Array.isArray(replies) ? replies : [];
+  const read = async (): Promise<readonly Reply[]> => {
+    const sections = servers.withoutSections.has(formatAddress(address)) ? [] : SECTIONS;
+    const replies = await servers.pipeline(address, [['MULTI'], ['INFO', ...sections], NODES, ['EXEC']]);
+    const results = replies.at(-1);
+    if (Array.isArray(results) && results.every((reply) => typeof reply === 'string')) return results;
+    const { info } = await readServer(servers, address);
+    if (sections.length > 0 && servers.withoutSections.has(formatAddress(address))) return await read();
+    // Without an offset the two replies need no common time, and a managed service may refuse the transaction.
+    if (servers.acceptsPartialInfo && !info.has('master_replid'))
+      return await servers.call(address, ['INFO'], NODES);
+    const refusal = replies.flat().find((reply) => reply instanceof ReplyError);
+    throw sourceError(address, refusal?.message ?? 'it is not a cluster node');
+  };
+  const [info, lines] = await read();
   const nodes = parseClusterNodes(String(lines));
   const myself = nodes.find(({ flags }) => flags.has('myself'));
   if (myself === undefined) throw sourceError(address, 'it is not a cluster node');
-  return { ...stateOf(address, infoFields(info)), myself, nodes };
+  const state = stateOf(servers, address, infoFields(info));
+  return {
+    ...state,
+    isMaster: state.info.has('role') ? state.isMaster : myself.flags.has('master'),
+    myself,
+    nodes,
+  };
 }
 
 export function isNode(state: ServerState): state is NodeState {
@@ -61,12 +84,12 @@ export function mayBeReplaced({ isMaster, info }: ServerState): boolean {
   return isMaster && state !== undefined && (state !== 'leading' || info.get('durable_isolated') === '1');
 }
 
-function stateOf(address: HostAndPort, info: InfoFields): ServerState {
+function stateOf({ acceptsPartialInfo }: Servers, address: HostAndPort, info: InfoFields): ServerState {
   if (modeOf({ info }) === 'sentinel')
     throw sourceError(address, 'it is a sentinel. Specify it with --sentinel.');
   const [replid, offset] = [info.get('master_replid'), Number(info.get('master_repl_offset'))];
-  if (replid === undefined || !Number.isSafeInteger(offset))
-    throw sourceError(address, 'its INFO has no replication section');
+  const hasPosition = replid !== undefined && Number.isSafeInteger(offset);
+  if (!hasPosition && !acceptsPartialInfo) throw sourceError(address, 'its INFO has no replication section');
   const forkOffset = Number(info.get('second_repl_offset')) - 1;
   const replicas = [...info].flatMap(([name, value]) => {
     const fields = fieldsOfValue(/^slave\d+$/.test(name) ? value : '');
@@ -78,9 +101,9 @@ function stateOf(address: HostAndPort, info: InfoFields): ServerState {
   const voters = info.get('durable_replicas')?.split(',') ?? [];
   return {
     address,
-    replid,
-    offset,
-    isMaster: info.get('role') === 'master',
+    replid: hasPosition ? replid : UNKNOWN_REPLID,
+    offset: hasPosition ? offset : 0,
+    isMaster: info.get('role') !== 'slave',
     parent: forkOffset >= 0 ? { replid: info.get('master_replid2') ?? '', offset: forkOffset } : null,
     backlogFrom:
       info.get('repl_backlog_active') === '1' ? Number(info.get('repl_backlog_first_byte_offset')) - 1 : null,

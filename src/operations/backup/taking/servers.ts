@@ -2,6 +2,7 @@
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { ClientPlatform } from '../../../client/connection.js';
 import { loginCommand, loginWith, type Credentials } from '../../../client/credentials.js';
+import { infoFields, type InfoFields } from '../../../client/info.js';
 import { KeptConnection } from '../../../client/kept-connection.js';
 import { QueryPool } from '../../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
@@ -13,9 +14,18 @@ import { BackupError } from '../errors.js';
 /** A server sends a line feed each second while it prepares a snapshot. A large payload keeps it busy for some time. */
 const SILENCE_LIMIT_MS = 60_000;
 
+/** Before Redis 7.0 INFO takes one section at most, and a managed service may know none. */
+export const SECTIONS_REFUSED = /^ERR .*(syntax|wrong number|section|support|invalid|unknown)/i;
+
 export type Words = readonly string[];
 
 export class Servers {
+  /** A migration also reads services whose INFO has no role or replication id. */
+  acceptsPartialInfo = false;
+  /** The user that own connections switch to after their login, with the same password, where it exists. */
+  preferredUser: string | null = null;
+  /** The addresses that only get INFO without sections. */
+  readonly withoutSections = new Set<string>();
   private readonly connections = new QueryPool(
     (address) =>
       new KeptConnection(
@@ -60,6 +70,17 @@ export class Servers {
     return replies;
   }
 
+  /** A server that refuses the sections gives its default ones. @throws BackupError */
+  async info(address: HostAndPort, sections: Words): Promise<InfoFields> {
+    if (sections.length < 2 || !this.withoutSections.has(formatAddress(address))) {
+      const [reply] = await this.pipeline(address, [['INFO', ...sections]]);
+      if (!(reply instanceof ReplyError)) return infoFields(reply);
+      if (!SECTIONS_REFUSED.test(reply.message)) throw sourceError(address, reply.message);
+      this.withoutSections.add(formatAddress(address));
+    }
+    return infoFields((await this.call(address, ['INFO']))[0]);
+  }
+
   /**
    * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same time limit. If the server
    * refuses the login, the next command says so. @throws BackupError
@@ -78,6 +99,7 @@ export class Servers {
     try {
       for (const login of passwords.map((word) => loginCommand(credentials, word)))
         if (login !== null && (await connection.ask(login)).type !== 'error') break;
+      if (this.preferredUser !== null) await connection.ask(['AUTH', this.preferredUser, password ?? '']);
       return await greet(connection);
     } catch (error) {
       connection.close();

@@ -9,6 +9,7 @@ import type { MigrationContext } from '../context.js';
 import { asMigrationError } from '../errors.js';
 import type { Shards, Side } from '../side.js';
 import type { Inventory } from '../source/inventory.js';
+import type { ServerKeys } from '../source/key-counts.js';
 import { KeyReader } from '../source/key-reading.js';
 import { planAccess, type AccessPlan } from '../target/access-copy.js';
 import { TargetState } from '../target/state.js';
@@ -25,6 +26,7 @@ export interface Facts {
   readonly inventory: Inventory;
   /** Of each source master. */
   readonly infos: readonly InfoFields[];
+  readonly keys: readonly ServerKeys[];
   readonly denials: Denials;
   /** Why servers may be missing from the inventory. */
   readonly gap: string | undefined;
@@ -71,6 +73,7 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
     inventory,
     commands,
     infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),
+    keys: await Promise.all(shards.masters.map(({ address }) => source.keysAt(address))),
     denials: new Map([
       ...(await denialsAt(source, inventory.servers.slice(shards.masters.length), [
         'CONFIG GET',
@@ -127,7 +130,7 @@ async function readTarget(
     state,
     denials: await denialsAt(target, masters, ['PSYNC', 'REPLCONF', ...READS]),
     outdatedReplicas: (await answersOf(outdated)).flat(),
-    infos: await Promise.all(masters.map(({ address }) => target.info(address, 'memory'))),
+    infos: await Promise.all(masters.map(({ address }) => target.info(address))),
     databases: isCluster ? 1 : Number(fieldsOf(config)?.get('databases')),
     unknownCommands: names.filter((_, index) => Array.isArray(known) && known[index] === null),
   };

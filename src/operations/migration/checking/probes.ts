@@ -1,9 +1,11 @@
 /** Finds out which commands a server refuses, whether they are renamed, disabled or denied to the user. Changes nothing. */
 import type { HostAndPort } from '../../../client/address.js';
+import type { InfoFields } from '../../../client/info.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import type { Words } from '../../backup/taking/servers.js';
 import { printable } from '../../monitoring/reading/member-text.js';
 import type { Side } from '../side.js';
+import { isOldRedis } from '../source/old-redis.js';
 
 const KEY = 'vedette:probe';
 
@@ -15,7 +17,7 @@ const SENT = {
   'CONFIG SET': ['CONFIG', 'SET', 'vedette-probe', ''],
   SCAN: ['SCAN', '0', 'COUNT', '1'],
   DUMP: ['DUMP', KEY],
-  PEXPIRETIME: ['PEXPIRETIME', KEY],
+  PTTL: ['PTTL', KEY],
   EXISTS: ['EXISTS', KEY],
   TYPE: ['TYPE', KEY],
   EVAL: ['EVAL', 'return', '-1'],
@@ -68,11 +70,19 @@ const CLOSED = 'not supported: it closes the connection';
 export type Probe = keyof typeof SENT | keyof typeof SPARED | keyof typeof QUEUED;
 export type Denials = ReadonlyMap<Probe, string>;
 
+interface ProbedServer {
+  readonly address: HostAndPort;
+  readonly info: InfoFields;
+}
+
+const SINCE_REDIS_7: readonly Probe[] = ['EVAL_RO', 'FUNCTION LIST', 'FUNCTION RESTORE', 'HPEXPIREAT'];
+/** These errors are about the probe. */
+const NO_DENIAL = /inside a transaction|^ERR Unsupported CONFIG parameter/;
 const CHANGING_CONNECTION: readonly Probe[] = ['PSYNC', 'REPLCONF', 'MULTI'];
 
 export const PROBES = [SENT, SPARED, QUEUED].flatMap((table) => Object.keys(table)) as readonly Probe[];
 /** The commands for reading keys. */
-export const READS: readonly Probe[] = ['SCAN', 'DUMP', 'PEXPIRETIME', 'EXISTS', 'TYPE'];
+export const READS: readonly Probe[] = ['SCAN', 'PTTL', 'EXISTS', 'TYPE'];
 /** The commands with which a rollback writes into a fenced source. */
 export const FENCED_WRITES: readonly Probe[] = ['MULTI', 'EXEC', 'EVAL', 'CONFIG SET'];
 export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
@@ -80,10 +90,10 @@ export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
 /** The reason for each command that any of the servers refuses. */
 export async function denialsAt(
   side: Side,
-  servers: readonly { readonly address: HostAndPort }[],
+  servers: readonly ProbedServer[],
   probes = PROBES,
 ): Promise<Denials> {
-  const lists = await Promise.all(servers.map(({ address }) => probeServer(side, address, probes)));
+  const lists = await Promise.all(servers.map((server) => probeServer(side, server, probes)));
   return new Map(lists.flat());
 }
 
@@ -95,9 +105,10 @@ export function describeDenials(denials: Denials, probes: readonly Probe[]): str
 
 async function probeServer(
   { servers }: Side,
-  address: HostAndPort,
-  probes: readonly Probe[],
+  { address, info }: ProbedServer,
+  wanted: readonly Probe[],
 ): Promise<[Probe, string][]> {
+  const probes = wanted.filter((probe) => !isOldRedis(info) || !SINCE_REDIS_7.includes(probe));
   const denials: [Probe, string][] = [];
   /** Resolves to false if the server refuses the transaction, without which queued commands would run. */
   const probeAll = async (table: object, isQueued: boolean): Promise<boolean> => {
@@ -109,7 +120,7 @@ async function probeServer(
         const error = await errorOf(connection, words);
         // Providers word their refusals differently, whereas a server that has PSYNC objects to the offset.
         const isDenied = DENIAL.test(error) || (probe === 'PSYNC' && /^ERR (?!.*integer)/.test(error));
-        if (isDenied && !error.includes('inside a transaction'))
+        if (isDenied && !NO_DENIAL.test(error))
           denials.push([probe, printable(error.replace(/, with args.*/, ''))]);
         if (error === CLOSED || CHANGING_CONNECTION.includes(probe)) break;
       }
@@ -120,8 +131,11 @@ async function probeServer(
       isPossible = await servers.openOwn(address, (own) => useConnection(own).finally(() => own.close()));
     return isPossible;
   };
-  await probeAll(SENT, false);
-  if (!(await probeAll({ ...SPARED, ...QUEUED }, true))) await probeAll(SPARED, false);
+  // Redis 5 and 6 would answer an invalid PSYNC with a snapshot.
+  const { PSYNC, ...others } = SENT;
+  await probeAll(isOldRedis(info) ? others : SENT, false);
+  if (!(await probeAll({ ...SPARED, ...QUEUED, ...(isOldRedis(info) ? { PSYNC } : {}) }, true)))
+    await probeAll(SPARED, false);
   return denials;
 }
 

@@ -2,14 +2,16 @@
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress } from '../../../client/address.js';
-import { keyCountIn, keyCountsIn } from '../../../client/info.js';
 import { fieldsOf } from '../../../client/reply.js';
 import { refusesClients } from '../../../instance/migration/record.js';
+import { UNKNOWN_REPLID } from '../../backup/taking/server-state.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
 import { printable } from '../../monitoring/reading/member-text.js';
 import { Census } from '../source/census.js';
+import { describeLackOfRoom } from '../source/eviction-watch.js';
 import { hasForeignFence, isFenced } from '../source/fence.js';
-import { describeProblems } from '../source/inventory.js';
+import { describeProblems, type SourceServer } from '../source/inventory.js';
+import { isOldRedis } from '../source/old-redis.js';
 import { wholeReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/differences.js';
 import { countedBytes, memoryProblem } from './capacity.js';
@@ -39,6 +41,8 @@ export interface Finding {
 
 type Rule = (facts: Facts) => Iterable<Finding>;
 
+export const INCOMPLETE_SOURCE = 'A restore into the source is incomplete, so it lacks keys.';
+
 const MAX_LISTED = 12;
 const SLOW_MS = 100;
 /** The buffers of the connections, and the latency statistics of the commands that a source has not run before. */
@@ -55,7 +59,9 @@ const MULTI_KEY_COMMAND =
   /^(exec|eval.*|fcall.*|rename(nx)?|copy|smove|b?lmove|b?rpoplpush|mset(nx|ex)|[sz](union|inter|diff).*|zrangestore|geosearchstore|bitop|pfmerge|sort|lcs|b?[lz]mpop|b[lr]pop|bzpop.*)$/;
 const QUEUE_KEY = /^(bull:[^:]+):|^(.+):stalled-check$/;
 
-export function dataBytesOf({ infos }: Facts): number {
+/** Null if the source does not tell. */
+export function dataBytesOf({ infos }: Facts): number | null {
+  if (!infos.every((info) => info.has('used_memory'))) return null;
   const overhead = ['used_memory_startup', 'mem_replication_backlog', 'mem_clients_normal'];
   return infos.reduce(
     (sum, info) =>
@@ -68,8 +74,8 @@ export function dataBytesOf({ infos }: Facts): number {
   );
 }
 
-export function keyCountOf({ infos }: Facts): number {
-  return infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+export function keyCountOf({ keys }: Facts): number {
+  return keys.reduce((sum, { total }) => sum + total, 0);
 }
 
 function finding(severity: Finding['severity'], code: Finding['code'], text: string): Finding {
@@ -81,6 +87,8 @@ const targetState: Rule = function* ({ target: { state, infos, outdatedReplicas 
   const hasFunctions = infos.some((info) => Number(info.get('number_of_libraries')) > 0);
   if (!refusesClients(state.first) && state.keyCount === 0 && hasFunctions)
     yield blocker('The target has functions, and a migration needs an empty one.');
+  if (infos.some((info) => info.has('restore_incomplete')))
+    yield blocker('A restore into the target is incomplete.');
   if (outdatedReplicas.length > 0)
     yield blocker(
       `The target's replica ${listed(outdatedReplicas)} does not support migrations. Upgrade or detach it.`,
@@ -92,6 +100,8 @@ const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
   const warning = (text: string): Finding => finding('warning', 'source', text);
   if (infos.some((info) => info.has('migration_phase')))
     yield finding('blocker', 'source', 'The source is itself the target of a migration.');
+  if (infos.some((info) => info.has('restore_incomplete')))
+    yield finding('blocker', 'source', INCOMPLETE_SOURCE);
   if (!isFenced(servers[0])) {
     if (infos.some((info) => info.has('min_slaves_good_slaves') && !info.has('vedette_version')))
       yield warning(
@@ -113,10 +123,17 @@ const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
 
 const memory: Rule = function* (facts) {
   const { state, infos } = facts.target;
+  const dataBytes = dataBytesOf(facts);
+  if (dataBytes === null)
+    return yield finding(
+      'unchecked',
+      'memory',
+      "The size of the data is unknown, because the source hides it. The copy stops at the target's maxmemory.",
+    );
   for (const [shard, info] of infos.entries()) {
     const name = formatAddress(state.shards.masters[shard].address);
     const neededBytes =
-      (dataBytesOf(facts) * state.shards.indexBySlot.filter((index) => index === shard).length) / SLOT_COUNT;
+      (dataBytes * state.shards.indexBySlot.filter((index) => index === shard).length) / SLOT_COUNT;
     const problem = memoryProblem(name, info, neededBytes);
     if (problem !== null)
       yield finding(
@@ -165,14 +182,17 @@ const commandUse: Rule = function* ({ commands, infos, target }) {
   const names = lacking.map(({ name, calls }) => `${shownCommand(name)} (${counted(calls, 'call')})`);
   if (names.length > 0)
     yield finding('warning', 'commands', `Clients use commands that Vedette lacks: ${names.join(', ')}.`);
-  const uptime = formatDuration(
-    1000 *
-      infos.reduce((least, info) => Math.min(least, Number(info.get('uptime_in_seconds') ?? 0)), Infinity),
+  const uptimeMs = infos.reduce(
+    (least, info) => Math.min(least, 1000 * Number(info.get('uptime_in_seconds'))),
+    Infinity,
   );
+  const period = Number.isNaN(uptimeMs)
+    ? 'an unknown period'
+    : `at most the last ${formatDuration(uptimeMs)}`;
   const text =
     commands.length === 0
       ? 'The commands of clients are unknown, because the source hides INFO commandstats.'
-      : `The command statistics cover at most the last ${uptime}, and show no options.`;
+      : `The command statistics cover ${period}, and show no options.`;
   yield finding('unchecked', 'commands', text);
 };
 
@@ -214,14 +234,19 @@ const ONLY_FOR_SOME_DATA: readonly Probe[] = [
   ...(['RPUSH', 'SADD', 'ZADD', 'HMSET', 'XADD', 'XSETID', 'XGROUP', 'XCLAIM'] as const),
 ];
 
-const permissions: Rule = function* ({ denials, inventory, target }) {
+const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   const refusals = (probes: readonly Probe[], consequence: string): string[] => {
     const denied = describeDenials(denials, probes);
     return denied === null ? [] : [`The source refuses ${denied}. ${consequence}`];
   };
   const cannotFollow =
     'It cannot be followed. Stop its writers, and use `vedette migrate copy --writers-stopped`.';
-  for (const text of refusals(['PSYNC', 'REPLCONF'], cannotFollow)) yield finding('blocker', 'psync', text);
+  const hasNoStream = shards.masters.some(({ replid }) => replid === UNKNOWN_REPLID);
+  const [obstacle = hasNoStream ? `The source shows no replication id. ${cannotFollow}` : null] = refusals(
+    ['PSYNC', 'REPLCONF'],
+    cannotFollow,
+  );
+  if (obstacle !== null) yield finding('blocker', 'psync', obstacle);
   const isFenceable = !denials.has('CONFIG GET') && !denials.has('CONFIG SET');
   const flushes: readonly Probe[] =
     denials.has('FLUSHDB') && denials.has('FLUSHALL') ? ['FLUSHDB', 'FLUSHALL'] : [];
@@ -230,8 +255,10 @@ const permissions: Rule = function* ({ denials, inventory, target }) {
     ...refusals(['CONFIG GET', 'CONFIG SET'], 'It cannot be fenced, so the cutover needs --writers-stopped.'),
     ...refusals(
       isFenceable && !inventory.servers[0].isServed ? ['CONFIG REWRITE'] : [],
-      'A restart removes the fence.',
+      'A restart removes the fence, so the cutover needs --allow-weak-fence.',
     ),
+    ...(isFenceable ? inventory.servers.flatMap(weaknessesOfFence) : []),
+    ...refusals(['DUMP'], 'The steps verify, copy and rollback read each key with several commands instead.'),
     ...refusals(READS, 'The steps verify, copy and rollback need that.'),
     ...refusals(
       ['GETRANGE', 'LRANGE', 'SSCAN', 'ZSCAN', 'HSCAN', 'XRANGE'],
@@ -246,9 +273,30 @@ const permissions: Rule = function* ({ denials, inventory, target }) {
   for (const text of texts) yield finding('warning', 'permissions', text);
 };
 
+function weaknessesOfFence({ name, info, users, isServed }: SourceServer): string[] {
+  const open = isOldRedis(info) ? 'reads, or the writes of scripts' : 'reads';
+  return [
+    ...(info.get('config_file') === '' && !isServed
+      ? [
+          `${name} has no configuration file. A restart removes the fence, so the cutover needs --allow-weak-fence.`,
+        ]
+      : []),
+    ...(users === null ? [`${name} has no ACL or refuses it, so the fence does not stop ${open}.`] : []),
+  ];
+}
+
 /** A replica's link makes a master fill its backlog, and every connection has buffers. */
 const sourceMemory: Rule = function* ({ inventory, shards }) {
   for (const { name, info } of inventory.servers.slice(0, shards.masters.length)) {
+    if (!info.has('maxmemory'))
+      yield finding(
+        'unchecked',
+        'memory',
+        `${name} hides its maxmemory, so reading it may make it evict keys.`,
+      );
+    const lack = describeLackOfRoom(name, info);
+    if (lack !== null)
+      yield finding('warning', 'memory', `${lack} \`verify\` and \`copy\` need --allow-eviction.`);
     const number = (field: string): number => Number(info.get(field) ?? 0);
     const freeBytes = Math.max(0, number('maxmemory') - countedBytes(info));
     const neededBytes =
@@ -286,8 +334,8 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks } }) {
     yield finding('note', 'access', `Users and settings to copy: ${printable(subjects.join(', '))}.`);
 };
 
-const databases: Rule = function* ({ infos, target }) {
-  const extra = [...new Set(infos.flatMap((info) => [...keyCountsIn(info).keys()]))].filter(
+const databases: Rule = function* ({ keys, target }) {
+  const extra = [...new Set(keys.flatMap(({ byDatabase }) => [...byDatabase.keys()]))].filter(
     (index) => index >= target.databases,
   );
   const limit = target.state.shards.isCluster

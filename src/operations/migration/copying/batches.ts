@@ -51,7 +51,6 @@ export interface CopyProgress {
 export interface SnapshotExtras {
   readonly functions: string[];
   readonly fields: Map<string, string>;
-  keyCount: number;
 }
 
 /** Also copies expired keys, because later writes of the stream may need them. Its memory is that of the largest value. */
@@ -65,11 +64,10 @@ export async function copySnapshot(
 ): Promise<SnapshotExtras> {
   const batches = sinks.map(() => new Batch());
   const encoder = new KeyEncoder(batches, { isCluster, indexBySlot }, conversion);
-  const extras: SnapshotExtras = { functions: [], fields: new Map(), keyCount: 0 };
+  const extras: SnapshotExtras = { functions: [], fields: new Map() };
   const scanner = new EntryScanner({
     onEntry(entry) {
       if (!ownsKey(entry.key.bytes, entry.key.start, entry.key.end)) return;
-      extras.keyCount++;
       progress.keys++;
       progress.bytes += entry.end - entry.start;
       encoder.onEntry(entry);

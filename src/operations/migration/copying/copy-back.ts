@@ -1,7 +1,8 @@
 /** Replaces the data of a fenced source with those of the closed target. */
 import { encodeCommands } from '../../../base/resp/command-writer.js';
-import { keyCountsIn } from '../../../client/info.js';
+import type { InfoFields } from '../../../client/info.js';
 import { fieldsOf } from '../../../client/reply.js';
+import { DEFAULT_RDB_VERSION } from '../../../data/rdb/format.js';
 import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import { Masters, untilFreed } from '../../backup/restoring/masters.js';
 import { waitForReplicas } from '../../backup/restoring/replica-wait.js';
@@ -9,26 +10,29 @@ import { versionsByName } from '../../backup/restoring/target-checks.js';
 import type { TargetLink } from '../../backup/restoring/target-link.js';
 import { beginDownload } from '../../backup/taking/download.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
+import type { Words } from '../../backup/taking/servers.js';
 import type { FlushCommand } from '../checking/rehearsal.js';
 import type { MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';
 import type { Side } from '../side.js';
 import { FencedWriter } from '../source/fenced-writer.js';
+import { keysAt } from '../source/key-counts.js';
+import { releaseOf } from '../source/old-redis.js';
 import type { TargetState } from '../target/state.js';
 import { copySnapshot } from './batches.js';
 import { ownerTest } from './shard-copier.js';
 
-/** @param fence the arguments of CONFIG SET that fence the source; null if its writers are stopped instead */
+/** @param fence the commands that fence the source; null if its writers are stopped instead */
 export function copyBack(
   { platform, source, target, onEvent }: MigrationContext,
   state: TargetState,
-  fence: readonly string[] | null,
+  fence: readonly Words[] | null,
   flush: FlushCommand,
 ): Promise<void> {
   return withMasters(source, async (masters) => {
     const startMs = platform.clock.monotonicMs();
     const progress = { keys: 0, bytes: 0 };
-    const writers = masters.all.map(({ link }) => new FencedWriter(link, fence));
+    const writers = masters.all.map(({ link, info }) => new FencedWriter(link, fence, !isCurrent(info)));
     const sinks = writers.map((writer) => ({
       async send(batch: Buffer): Promise<void> {
         // Fails if another process has finished or cancelled this rollback.
@@ -61,7 +65,8 @@ export function copyBack(
 /** The largest payload that the source accepts in a batch. A larger collection is sent as commands. */
 export async function maxPayloadBytesOf(source: Side): Promise<number> {
   let limitBytes = Infinity;
-  for (const { address } of (await source.shards()).masters) {
+  for (const { address, info } of (await source.shards()).masters) {
+    if (!isCurrent(info)) return 0;
     const [reply] = await source.servers.pipeline(address, [
       ['CONFIG', 'GET', 'proto-max-bulk-len', 'client-query-buffer-limit'],
     ]);
@@ -72,7 +77,7 @@ export async function maxPayloadBytesOf(source: Side): Promise<number> {
 
 async function emptying(link: TargetLink, flush: FlushCommand): Promise<Buffer> {
   if (flush === 'FLUSHALL') return encodeCommands([[flush, 'ASYNC']]);
-  const others = [...keyCountsIn(await link.info('keyspace')).keys()].filter((database) => database > 0);
+  const others = [...(await keysAt(link)).byDatabase.keys()].filter((database) => database > 0);
   return encodeCommands([
     [flush, 'ASYNC'],
     ...others.flatMap((database) => [
@@ -100,6 +105,11 @@ export async function* snapshotOf({ servers }: Side, master: ServerState): Async
 
 export function versionsOf(masters: readonly Pick<ServerState, 'info'>[]): number[] {
   return masters
-    .map(({ info }) => versionsByName(info))
+    .map(({ info }) => (isCurrent(info) ? versionsByName(info) : [DEFAULT_RDB_VERSION]))
     .reduce((a, b) => a.filter((version) => b.includes(version)));
+}
+
+/** Any other source gets its collections as commands, in the forms that all releases know. */
+function isCurrent(info: InfoFields): boolean {
+  return releaseOf(info) >= 7;
 }

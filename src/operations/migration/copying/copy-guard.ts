@@ -1,29 +1,29 @@
 /** Decides whether a new full copy may replace the target's data, which may be the last ones of a source that has lost its own. */
 import { formatAddress } from '../../../client/address.js';
-import { keyCountIn } from '../../../client/info.js';
-import { counted, formatBytes } from '../../monitoring/format.js';
+import { compareDatasets } from '../../../replication/dataset/comparison.js';
+import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
+import type { Position } from '../../backup/format/types.js';
+import { readServer, type ServerState } from '../../backup/taking/server-state.js';
+import { formatBytes } from '../../monitoring/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import type { MigrationContext } from '../context.js';
-import { refuse } from '../errors.js';
-import { SourceIdentity, type Match } from '../identity.js';
+import { formatDataset, historyUpTo, parseDataset, readDataset } from '../datasets.js';
+import { refuse, unavailable } from '../errors.js';
+import { SourceIdentity } from '../identity.js';
+import { describeLoss, Losses } from '../losses.js';
 import type { Shards } from '../side.js';
-import { KeyReader } from '../source/key-reading.js';
 import { phaseProblem } from '../target/import-claim.js';
-import { fallbackRecords, nameInFallback } from '../target/retention.js';
+import { fallbackRecords } from '../target/retention.js';
 import { isCompleteCopy, type TargetState } from '../target/state.js';
-import { MIN_OVERLAP, overlap } from '../verifying/overlap.js';
-import { isInHistory } from './resumption.js';
 
-/** A source shard with a smaller share of the copy's keys has probably lost its data. */
-export const MIN_SHARE_OF_KEYS = 0.9;
-const REPLACE = 'To replace the copy, add --replace-copy to `vedette migrate follow` or `copy`.';
+const REPLACE =
+  'To replace the copy, and lose what only it has, add --replace-copy to `vedette migrate follow` or `copy`.';
 
 export class CopyGuard {
-  /** For each source shard, the number of keys with which the new copy is compared. */
-  private baseline: readonly number[] = [];
-  /** The number of keys with which the operator has accepted the source. */
-  private acceptedKeys: number | null = null;
+  /** The source's dataset as the operator has accepted it. */
+  private accepted: DatasetIdentity | null = null;
   private isRecoverable = false;
+  private replacesKeys = false;
 
   /** @param hasConsent covers one replacement, so that a later loss in the source stops the step again */
   constructor(
@@ -31,66 +31,47 @@ export class CopyGuard {
     private hasConsent: boolean,
   ) {}
 
-  /** Refuses a target that takes no copy of this source. Resolves to `other` for a new migration, or with consent. */
-  async admit(state: TargetState, shards: Shards): Promise<Match> {
+  /** Refuses a target that takes no copy of this source. Resolves to whether the step continues a migration from it. */
+  async admit(state: TargetState, shards: Shards): Promise<boolean> {
     const { phase, source, operation } = state.first;
-    const match = await new SourceIdentity(this.context.source, state).match(shards);
+    const isSource = await new SourceIdentity(this.context.source, state).isSource(shards);
     const problem = phaseProblem(state, this.hasConsent);
     if (problem !== null) refuse(problem);
-    if (phase !== 'importing') return 'other';
-    if (match === 'other' && operation !== undefined)
+    if (phase !== 'importing') return false;
+    if (!isSource && operation !== undefined)
       refuse(`A cutover from another source has begun. Finish it or roll it back, with --from ${source}.`);
-    if (match === 'other' && !this.hasConsent)
+    if (!isSource && !this.hasConsent)
       refuse(`The target has a copy of another source, ${source}. ${REPLACE}`);
-    return match;
+    return isSource;
   }
 
-  /** Refuses a new full copy without evidence that the source has the copy's data. */
+  /** Refuses a new full copy without evidence that the source has the copy's writes. */
   async expectReplaceable(state: TargetState, shards: Shards): Promise<void> {
-    const { source, target } = this.context;
-    this.baseline = [];
     this.isRecoverable = isCompleteCopy(fallbackRecords(state));
-    if (state.first.phase !== 'importing' || state.keyCount === 0) return;
-    const infos = await Promise.all(shards.masters.map(({ address }) => source.info(address, 'keyspace')));
-    const counts = infos.map(keyCountIn);
-    const total = counts.reduce((a, b) => a + b);
-    if (this.hasConsent) {
-      this.acceptedKeys ??= total;
-      if (isFarFewer(total, this.acceptedKeys)) this.refuseLoss(source.name, total, this.acceptedKeys);
-      this.baseline = counts;
-      return;
-    }
-    const isPlain = counts.length === 1 && !state.hasRetainedKeys && total >= state.keyCount;
-    this.baseline = isPlain ? [state.keyCount] : await this.countCopy(state, shards);
-    for (const [stream, keys] of counts.entries()) this.expectKeys(shards, stream, keys);
-    // New keys may have made up for the number of the lost ones.
-    if (new SourceIdentity(source, state).isUninterrupted(shards)) return;
-    const share = await overlap(target, source, (shard) => nameInFallback(state, shard));
-    if (share < MIN_OVERLAP)
-      refuse(
-        `${source.name} has restarted, failed over or is another server, and has only ${Math.floor(100 * share)}% of the copy's keys. ${this.waysOut}`,
-      );
-    if (this.isRecoverable) await this.expectNoOlderSnapshot(state, shards);
+    this.replacesKeys = state.first.phase === 'importing' && state.keyCount > 0;
+    if (!this.replacesKeys) return;
+    const loss = await (this.hasConsent
+      ? this.lossSinceConsent(shards)
+      : new Losses(this.context, state).ofTarget(shards));
+    if (loss === null) return;
+    const open =
+      'To continue with the copy, stop the source and use `vedette migrate cutover --source-lost`.';
+    refuse([loss, ...(this.isRecoverable ? [open] : []), REPLACE].join(' '));
   }
 
-  /** A snapshot of any age can have as many keys as the copy. Only its position in the stream shows that it lacks no write. */
-  private async expectNoOlderSnapshot(state: TargetState, { masters }: Shards): Promise<void> {
-    const { source } = this.context;
-    const identity = new SourceIdentity(source, state);
-    for (const [stream, master] of masters.entries()) {
-      if (!identity.hasRestarted(master)) continue;
-      if (state.positionsOf(stream)?.every((position) => isInHistory(master, position)) === true) continue;
-      if ((await source.info(master.address, 'persistence')).get('aof_enabled') === '1') continue;
-      refuse(
-        `${formatAddress(master.address)} has restarted without an AOF, and may lack writes that only the target has. ${this.waysOut}`,
-      );
-    }
-  }
-
-  /** The source may lose its data after the check, so the keys of each snapshot are counted before the new copy is complete. */
-  expectKeys({ masters }: Shards, stream: number, keys: number): void {
-    const before = this.baseline.at(stream) ?? 0;
-    if (isFarFewer(keys, before)) this.refuseLoss(formatAddress(masters[stream].address), keys, before);
+  /** The source may lose its data after the check, so a snapshot must continue the state that was checked. */
+  async expectSnapshotOf({ masters }: Shards, stream: number, start: Position): Promise<void> {
+    const master = masters[stream];
+    if (!this.replacesKeys) return;
+    if (!(await this.continues(master, start)))
+      unavailable(`${formatAddress(master.address)} has changed since its data were checked`);
+    const { accepted } = this;
+    this.accepted = accepted && {
+      ...accepted,
+      shards: accepted.shards.map((shard, index) =>
+        index === stream ? { ...shard, ...historyUpTo(start) } : shard,
+      ),
+    };
   }
 
   /** Whether there is a complete copy to keep. Refuses if the target has no room for two, unless the operator consents. */
@@ -116,31 +97,27 @@ export class CopyGuard {
     this.hasConsent = false;
   }
 
-  private get waysOut(): string {
-    const open =
-      'To continue with the copy, stop the source and use `vedette migrate cutover --source-lost`.';
-    return this.isRecoverable ? `${open} ${REPLACE}` : REPLACE;
+  private async lossSinceConsent(shards: Shards): Promise<string | null> {
+    const { source } = this.context;
+    const [present, { accepted }] = [await readDataset(source, shards), this];
+    // A service without replication ids cannot show a loss.
+    if (accepted?.shards.every(({ histories }) => histories.length > 0) === true) {
+      const comparison = compareDatasets(present, accepted);
+      if (comparison.relation !== 'contains')
+        return describeLoss(source.name, comparison, 'writes that it had when this step began');
+    }
+    this.accepted = parseDataset(formatDataset(present));
+    return null;
   }
 
-  private refuseLoss(name: string, keys: number, before: number): never {
-    refuse(
-      `The source may have lost data: ${name} has ${counted(keys, 'key')} instead of ${before}. ${this.waysOut}`,
+  private async continues(master: ServerState, { replid, offset }: Position): Promise<boolean> {
+    if (replid === master.replid) return offset >= master.offset;
+    // A master takes a new replication id when the snapshot makes it create a backlog.
+    const now = await readServer(this.context.source.servers, master.address);
+    return (
+      master.backlogFrom === null &&
+      now.replid === replid &&
+      now.info.get('run_id') === master.info.get('run_id')
     );
   }
-
-  /** Counts by source shard, because the total hides the loss of one among many. SCAN leaves out the expired keys. */
-  private countCopy(state: TargetState, shards: Shards): Promise<number[]> {
-    return KeyReader.with(this.context.target, async (reader) => {
-      const counts = shards.masters.map(() => 0);
-      for await (const { shard, keys } of reader.pages('names'))
-        for (const name of keys.map(nameInFallback(state, shard)))
-          if (name !== null) counts[shards.indexOf(name)]++;
-      return counts;
-    });
-  }
-}
-
-/** One key is more than a tenth of a tiny dataset, but no sign of a loss unless it was the last. */
-function isFarFewer(keys: number, before: number): boolean {
-  return keys < before * MIN_SHARE_OF_KEYS && (before - keys > 1 || keys === 0);
 }

@@ -25,6 +25,6 @@ export function hasBacklogFor({ backlogFrom }: ServerState, { offset }: Position
   return backlogFrom !== null && backlogFrom <= offset;
 }
 
-export function isInHistory(master: ServerState, { replid, offset }: Position): boolean {
+function isInHistory(master: ServerState, { replid, offset }: Position): boolean {
   return [master, master.parent].some((history) => history?.replid === replid && offset <= history.offset);
 }

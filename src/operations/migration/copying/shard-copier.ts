@@ -5,13 +5,14 @@ import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import { streamDatabaseInFields } from '../../../engine/persistence/snapshot/snapshot-frame.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import { InvalidStream, StreamScanner } from '../../backup/following/stream-scanner.js';
+import type { Position } from '../../backup/format/types.js';
 import { versionsByName } from '../../backup/restoring/target-checks.js';
 import { isNode, readNode } from '../../backup/taking/server-state.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
 import { openSlotAt, type Shards, type Side } from '../side.js';
 import { expectNoKeysWithoutSlots } from '../source/census.js';
 import type { BatchLink } from '../target/batch-link.js';
-import { positionField, type StreamPosition } from '../target/state.js';
+import { formatPosition, type StreamPosition } from '../target/positions.js';
 import { copySnapshot, type CopyProgress } from './batches.js';
 import type { SourceFeed } from './source-feed.js';
 import { StreamRouter } from './stream-router.js';
@@ -51,14 +52,17 @@ export class ShardCopier {
 
   /**
    * Resolves to the position of each target shard.
-   * @param accept gets the number of copied keys before the position is stored, and may throw
+   * @param accept gets the position of the snapshot before its first key is stored, and may reject
    */
-  async copy(progress: CopyProgress, accept: (keys: number) => void): Promise<StreamPosition[]> {
+  async copy(progress: CopyProgress, accept: (start: Position) => Promise<void>): Promise<StreamPosition[]> {
     const { feed, stream } = this;
     const { source, target, links } = this.route;
     const conversion = new Conversion(versionsByName(target.masters[0].info), refuse);
     const start = await feed.beginSnapshot();
-    const { functions, fields, keyCount } = await copySnapshot(
+    await accept(start);
+    const begun = { [`snapshot:${stream}`]: formatPosition({ database: 0, ...start }) };
+    for (const link of links) await link.send(Buffer.alloc(0), begun);
+    const { functions, fields } = await copySnapshot(
       feed.snapshot(),
       target,
       links,
@@ -67,7 +71,6 @@ export class ShardCopier {
       ownerTest(source, stream),
     );
     await this.expectSettledSlots(start.offset);
-    accept(keyCount);
     const position = { database: streamDatabaseInFields(fields), ...start };
     await this.commit(
       links.map(() => loadCommands(functions)),
@@ -112,7 +115,10 @@ export class ShardCopier {
       const position = { replid, offset: collected.piece.to, database: router.database };
       await this.commit(
         router.outputs.map(({ buffer, length }) => buffer.subarray(0, length)),
-        applied.map((earlier) => (earlier.offset > position.offset ? earlier : position)),
+        applied.map((earlier) => {
+          const lastWriteOffset = Math.max(router.lastWriteOffset, earlier.lastWriteOffset ?? earlier.offset);
+          return earlier.offset > position.offset ? earlier : { lastWriteOffset, ...position };
+        }),
       );
     }
   }
@@ -135,7 +141,7 @@ export class ShardCopier {
   private async commit(batches: readonly Buffer[], positions: readonly StreamPosition[]): Promise<void> {
     await Promise.all(
       this.route.links.map(async (link, shard) => {
-        await link.send(batches[shard], positionField(this.stream, positions[shard]));
+        await link.send(batches[shard], { [`position:${this.stream}`]: formatPosition(positions[shard]) });
         await link.settle();
       }),
     );

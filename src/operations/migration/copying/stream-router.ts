@@ -9,7 +9,7 @@ import { replayedCommands } from '../../backup/restoring/stream-commands.js';
 import { MigrationError } from '../errors.js';
 import type { Shards } from '../side.js';
 
-/** A batch is atomic, so it needs no MULTI. Messages are not data. */
+/** A batch is atomic, so it needs no MULTI. Messages and the script cache are not data. */
 const SKIPPED: ReadonlySet<string> = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish']);
 /** These commands have the same effect key by key. The source only propagates an MSETNX that has succeeded. */
 const WORDS_PER_KEY: ReadonlyMap<string, number> = new Map([
@@ -33,6 +33,8 @@ export class StreamRouter {
   readonly outputs: readonly CommandWriter[];
   /** Whether those commands delete keys, as MIGRATE does when it moves them to another node. */
   hasDeletions = false;
+  /** The offset after the last write; -1 before the first one. */
+  lastWriteOffset = -1;
   private readonly selected: number[];
   private readonly commands = new CommandTable();
   private readonly request = new Request();
@@ -64,8 +66,11 @@ export class StreamRouter {
       this.offset = from + request.end;
       const command = this.commands.findRequested(request);
       if (command?.name === 'select') this.database = request.integer(1);
-      else if (request.isWord(0, 'function')) this.routeFunction();
-      else if (!SKIPPED.has(command?.name ?? '')) this.routeWrite(command?.calledBy(request));
+      else if (!SKIPPED.has(command?.name ?? '') && !request.isWord(0, 'script')) {
+        this.lastWriteOffset = this.offset;
+        if (request.isWord(0, 'function')) this.routeFunction();
+        else this.routeWrite(command?.calledBy(request));
+      }
     }
   }
 

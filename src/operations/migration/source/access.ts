@@ -6,6 +6,7 @@ import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/
 import type { Directive } from '../../../base/config/directive.js';
 import { isRoleRule } from '../../../base/config/newer-directives.js';
 import { pushAll } from '../../../base/platform/arrays.js';
+import { parseUsers, unfencedUsers } from './read-fence.js';
 
 /** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
 const BROUGHT: readonly DirectiveName[] = [
@@ -89,10 +90,7 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   const assignments: Assignment[] = [];
   const remarks: string[] = [];
   const isGroup = reply.some((line) => String(line).startsWith(`user ${OWN_USER_PREFIX}member `));
-  for (const line of reply) {
-    const [keyword, name = '', ...rules] = String(line).split(' ');
-    // Valkey 9.2 lists its roles too. Only the users that have one are affected.
-    if (keyword !== 'user') continue;
+  for (const [name, rules] of unfencedUsers(parseUsers(reply))) {
     const role = rules.find(isRoleRule);
     // Redis 6.0 has no rules for channels.
     const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];

@@ -20,9 +20,16 @@ if bytes > tonumber(ARGV[1]) then reply = bytes end
 collectgarbage()
 return reply`;
 
-/** @param words a command that reads only `key`, and whose reply is no integer */
-export function boundedCommand(key: string, words: Words, limitBytes: number): Words {
-  return ['EVAL_RO', SCRIPT, '1', key, String(limitBytes), ...words];
+/** @param words a command that reads only `keys`, and whose reply is no integer */
+export function boundedCommand(keys: Words, words: Words, limitBytes: number, isOldRedis: boolean): Words {
+  return [
+    isOldRedis ? 'EVAL' : 'EVAL_RO',
+    SCRIPT,
+    String(keys.length),
+    ...keys,
+    String(limitBytes),
+    ...words,
+  ];
 }
 
 /** The size of the reply that the server has withheld. Null if this is the reply itself. */

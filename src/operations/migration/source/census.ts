@@ -3,18 +3,17 @@
  * verification that shared its view could not notice keys anywhere else.
  */
 import { formatAddress } from '../../../client/address.js';
-import { keyCountIn, fieldsOfValue, type InfoFields } from '../../../client/info.js';
 import { answersOf } from '../../backup/taking/masters.js';
 import { counted } from '../../monitoring/format.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
 import { openSlotAt, type Side } from '../side.js';
-import type { Inventory, SourceServer } from './inventory.js';
+import { isMaster, type Inventory, type SourceServer } from './inventory.js';
 
 export interface KeyCounts {
   readonly keys: number;
-  /** Those without an expiry time, which two sides agree on even if only one deletes expired keys. */
-  readonly persistentKeys: number;
+  /** Those without an expiry time, which two sides agree on even if only one deletes expired keys. Null if unknown. */
+  readonly persistentKeys: number | null;
   /** Changes with every write. */
   readonly offsets: string;
 }
@@ -25,10 +24,7 @@ export class Census {
 
   constructor(readonly inventory: Inventory) {
     const { servers } = inventory;
-    this.masters =
-      servers[0].nodes.length === 0
-        ? [servers[0]]
-        : servers.filter(({ info }) => info.get('role') === 'master');
+    this.masters = servers[0].nodes.length === 0 ? [servers[0]] : servers.filter(isMaster);
   }
 
   /** @throws MigrationError while a slot is moving */
@@ -77,13 +73,14 @@ export async function countKeys(
   side: Side,
   masters: readonly Pick<SourceServer, 'address'>[],
 ): Promise<KeyCounts> {
-  const infos = await Promise.all(
-    masters.map(({ address }) => side.info(address, 'keyspace', 'replication')),
-  );
-  const keys = infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+  const infos = await Promise.all(masters.map(({ address }) => side.info(address)));
+  const counts = await Promise.all(masters.map(({ address }, index) => side.keysAt(address, infos[index])));
   return {
-    keys,
-    persistentKeys: infos.reduce((rest, info) => rest - expiringKeysIn(info), keys),
+    keys: counts.reduce((sum, { total }) => sum + total, 0),
+    persistentKeys: counts.reduce<number | null>(
+      (sum, { persistent }) => (sum === null || persistent === null ? null : sum + persistent),
+      0,
+    ),
     offsets: infos.map((info) => info.get('master_repl_offset')).join(),
   };
 }
@@ -98,17 +95,11 @@ export async function expectNoKeysWithoutSlots(
   );
   const holders = await answersOf(
     addresses.map(async (address) => {
-      const info = await source.info(address, 'replication', 'keyspace');
-      return info.get('role') === 'master' && keyCountIn(info) > 0 ? [formatAddress(address)] : [];
+      const info = await source.info(address);
+      const hasKeys = info.get('role') !== 'slave' && (await source.keysAt(address, info)).total > 0;
+      return hasKeys ? [formatAddress(address)] : [];
     }),
   );
   for (const name of holders.flat())
     unavailable(`${name} has keys but no slots. \`redis-cli --cluster fix\` moves them.`);
-}
-
-function expiringKeysIn(info: InfoFields): number {
-  return [...info].reduce(
-    (sum, [name, value]) => sum + (/^db\d+$/.test(name) ? Number(fieldsOfValue(value).get('expires')) : 0),
-    0,
-  );
 }

@@ -1,8 +1,37 @@
-/** Notices that a server evicts keys while it is read. Pure. */
+/** Keeps the reading of a server from making it evict keys. */
+import { formatAddress } from '../../../client/address.js';
+import type { InfoFields } from '../../../client/info.js';
+import { formatBytes } from '../../monitoring/format.js';
+import { countedBytes } from '../checking/capacity.js';
 import { refuse } from '../errors.js';
+import type { Side } from '../side.js';
 
-/** A server that evicts all the time stays closer than this to its `maxmemory`. */
+/** A server that evicts all the time stays closer than this to its `maxmemory`. Connections and statistics need about as much. */
 const MIN_HEADROOM_BYTES = 1024 * 1024;
+/** Values can grow between their measurement and their reading. */
+const MIN_HEADROOM_SHARE = 0.01;
+
+/** A sentence if reading all values could make the server evict keys; otherwise null. */
+export function describeLackOfRoom(name: string, info: InfoFields): string | null {
+  const limitBytes = Number(info.get('maxmemory'));
+  const freeBytes = Math.max(0, limitBytes - countedBytes(info));
+  const neededBytes = Math.max(MIN_HEADROOM_BYTES, limitBytes * MIN_HEADROOM_SHARE);
+  const evicts =
+    limitBytes > 0 && info.get('maxmemory_policy') !== 'noeviction' && !info.has('migration_phase');
+  return evicts && freeBytes < neededBytes
+    ? `Reading ${name} could make it evict keys, because it has only ${formatBytes(freeBytes)} left below its maxmemory, and that needs ${formatBytes(neededBytes)}.`
+    : null;
+}
+
+/** @throws MigrationError */
+export async function expectRoomToRead(side: Side): Promise<void> {
+  if (side.hints.allowsEviction === true) return;
+  for (const { address } of (await side.shards()).masters) {
+    const problem = describeLackOfRoom(formatAddress(address), await side.info(address));
+    if (problem !== null)
+      refuse(`${problem} Raise maxmemory there, or add --allow-eviction to accept the loss of keys.`);
+  }
+}
 
 export class EvictionWatch {
   /** Since the first observation. */
@@ -10,7 +39,10 @@ export class EvictionWatch {
   private lastTotal: number | null = null;
   private wasEvicting = false;
 
-  constructor(private readonly serverName: string) {}
+  constructor(
+    private readonly serverName: string,
+    private readonly allowsEviction = false,
+  ) {}
 
   /** @param total the server's `evicted_keys` @throws MigrationError if the server has begun to evict */
   observe(total: number, freeBytes: number): void {
@@ -18,7 +50,7 @@ export class EvictionWatch {
     // CONFIG RESETSTAT lowers the total.
     else this.evictedKeys += Math.max(0, total - this.lastTotal);
     this.lastTotal = total;
-    if (this.evictedKeys > 0 && !this.wasEvicting)
+    if (this.evictedKeys > 0 && !this.wasEvicting && !this.allowsEviction)
       refuse(`${describeEvictions(this.serverName, this.evictedKeys)} Raise maxmemory there, and try again.`);
   }
 }

@@ -1,15 +1,16 @@
 /**
  * The fence makes a source refuse writes, by demanding more replicas than any master has. Replicas get it too, so that it holds
- * after a failover. Unlike CLIENT PAUSE it has no timeout and leaves no write waiting.
+ * after a failover. Unlike CLIENT PAUSE it has no timeout and leaves no write waiting. read-fence.ts stops the reads.
+ * Pure.
  */
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
-import { ReplyError } from '../../../client/reply.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import type { MigrationRecord } from '../../../instance/migration/record.js';
-import { printable } from '../../monitoring/reading/member-text.js';
-import type { ServerProblem, SourceServer, WriteSettings } from './inventory.js';
-import type { Procedure } from './procedure.js';
+import type { Words } from '../../backup/taking/servers.js';
+import type { SourceServer, WriteSettings } from './inventory.js';
+import { isOldRedis, releaseOf } from './old-redis.js';
+import { hasReadFence } from './read-fence.js';
 
 /** By the address of each server. */
 export type FormerSettings = Readonly<Record<string, WriteSettings | undefined>>;
@@ -25,9 +26,23 @@ export function formerIn({ former = '' }: MigrationRecord): FormerSettings {
   return parseJson(former, formerShape) ?? {};
 }
 
-/** The arguments of CONFIG SET. The members of `vedette serve` accept only the plain fence. */
-export function fenceWords({ isServed }: SourceServer, { id }: MigrationRecord = {}): string[] {
-  return isServed || id === undefined ? FENCE : [...FENCE.slice(0, -1), markOf(id)];
+/** The members of `vedette serve` accept only the plain fence. */
+export function fenceCommands(server: SourceServer, { id }: MigrationRecord): Words[] {
+  return settingCommands(server, [FENCE[1], server.isServed || id === undefined ? FENCE[3] : markOf(id)]);
+}
+
+export function unfenceCommands(server: SourceServer, former: FormerSettings): Words[] {
+  return settingCommands(server, former[server.name] ?? Object.values(former).at(0) ?? DEFAULT_SETTINGS);
+}
+
+/** Write the present settings and users to the configuration files. */
+export function saveCommands({ isServed, hasAclFile, users }: SourceServer): Words[] {
+  return isServed ? [] : [['CONFIG', 'REWRITE'], ...(hasAclFile && users !== null ? [['ACL', 'SAVE']] : [])];
+}
+
+/** Before Redis 7.0 a script may write although replicas are missing. Only an ACL prevents that. */
+export function letsScriptsWrite(server: SourceServer): boolean {
+  return isOldRedis(server.info) && !hasReadFence(server);
 }
 
 export function hasOwnFence(server: SourceServer, { id }: MigrationRecord): boolean {
@@ -52,44 +67,15 @@ export function formerSettingsOf(servers: readonly SourceServer[]): FormerSettin
   );
 }
 
-export function fence(
-  servers: readonly SourceServer[],
-  record?: MigrationRecord,
-): Procedure<ServerProblem[]> {
-  return sendToEach(servers, (server) => ['CONFIG', 'SET', ...fenceWords(server, record)]);
-}
-
-export function unfence(
-  servers: readonly SourceServer[],
-  former: FormerSettings,
-): Procedure<ServerProblem[]> {
-  return sendToEach(servers, ({ name }) => {
-    const [minReplicas, maxLag] = former[name] ?? Object.values(former).at(0) ?? DEFAULT_SETTINGS;
-    return ['CONFIG', 'SET', FENCE[0], minReplicas, FENCE[2], maxLag];
-  });
-}
-
-/** Writes the present settings to the configuration files. Returns the servers at which that fails. */
-export function saveSettings(servers: readonly SourceServer[]): Procedure<ServerProblem[]> {
-  return sendToEach(
-    servers.filter(({ isServed }) => !isServed),
-    () => ['CONFIG', 'REWRITE'],
-  );
-}
-
 function markOf(id: string): string {
   return String(MIN_MARK + Number.parseInt(id.slice(0, MARK_HEX_DIGITS), 16));
 }
 
-function* sendToEach(
-  servers: readonly SourceServer[],
-  commandFor: (server: SourceServer) => readonly string[],
-): Procedure<ServerProblem[]> {
-  const replies = yield servers.map((server) => ({
-    address: server.address,
-    commands: [commandFor(server)],
-  }));
-  return replies.flatMap(([reply], index) =>
-    reply instanceof ReplyError ? { address: servers[index].address, reason: printable(reply.message) } : [],
-  );
+/** Before Redis 7.0 CONFIG SET takes one directive. */
+function settingCommands({ info }: SourceServer, [minReplicas, maxLag]: WriteSettings): Words[] {
+  const pairs = [
+    [FENCE[0], minReplicas],
+    [FENCE[2], maxLag],
+  ];
+  return (releaseOf(info) >= 7 ? [pairs.flat()] : pairs).map((words) => ['CONFIG', 'SET', ...words]);
 }

@@ -7,7 +7,9 @@ import { Request } from '../../../base/resp/request.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { describeWrite } from '../../../instance/migration/batch.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
+import type { Words } from '../../backup/taking/servers.js';
 import type { BatchSink } from '../copying/batches.js';
+import { forOldRedis } from './old-redis.js';
 
 /** Each command in ARGV follows its number of words. Returns the index and the error of the first command that fails. */
 const SCRIPT = `local at, index = 1, 0
@@ -20,27 +22,34 @@ end
 return {}`;
 
 export class FencedWriter implements BatchSink {
-  /** @param fence the arguments of CONFIG SET; null for a source whose writers the operator has stopped instead */
+  /** @param fence the commands that set it; null for a source whose writers the operator has stopped instead */
   constructor(
     private readonly link: TargetLink,
-    private readonly fence: readonly string[] | null,
+    private readonly fence: readonly Words[] | null,
+    private readonly needsOldForms: boolean,
   ) {}
 
   /** A blocked BLPOP has passed the fence before it was set, and would consume copied elements. */
   async unblockClients(): Promise<void> {
-    if (Number((await this.link.info('clients')).get('blocked_clients')) === 0) return;
-    const list = textOf(await this.link.call('CLIENT', 'LIST'));
-    for (const [, id] of list.matchAll(/^id=(\d+) .* flags=\w*b/gm))
+    const blockedCount = (await this.link.info('clients')).get('blocked_clients');
+    if (blockedCount === '0') return;
+    // If the server shows neither, the verification finds what a client has consumed.
+    const list = await this.link.ask(['CLIENT', 'LIST']);
+    if (list.type === 'error' && blockedCount !== undefined)
+      throw this.link.refusal(list.text, 'CLIENT LIST');
+    for (const [, id] of textOf(list).matchAll(/^id=(\d+) .* flags=\w*b/gm))
       await this.link.call('CLIENT', 'UNBLOCK', id, 'ERROR');
   }
 
   async send(batch: Buffer): Promise<void> {
     const request = new Request();
-    const commands: string[][] = [];
+    const commands: Words[] = [];
     const starts: number[] = [];
     for (let at = 0; request.locate(batch, at, batch.length); at = request.end) {
-      commands.push(request.texts());
-      starts.push(at);
+      for (const words of this.needsOldForms ? forOldRedis(request.texts()) : [request.texts()]) {
+        commands.push(words);
+        starts.push(at);
+      }
     }
     const [index, error] = await (this.fence === null
       ? this.sendPlain(commands)
@@ -50,7 +59,7 @@ export class FencedWriter implements BatchSink {
     throw this.link.refusal(textOf(error), describeWrite(undefined, request));
   }
 
-  private async sendPlain(commands: readonly string[][]): Promise<[number, WireReply | undefined]> {
+  private async sendPlain(commands: readonly Words[]): Promise<[number, WireReply | undefined]> {
     const selects = commands.some(([name]) => name === 'SELECT');
     const replies = await this.link.askAll(selects ? [...commands, ['SELECT', '0']] : commands);
     const index = replies.findIndex(({ type }) => type === 'error');
@@ -58,8 +67,8 @@ export class FencedWriter implements BatchSink {
   }
 
   private async sendInScript(
-    commands: readonly string[][],
-    fence: readonly string[],
+    commands: readonly Words[],
+    fence: readonly Words[],
   ): Promise<[number, WireReply | undefined]> {
     const { link } = this;
     // If MULTI were refused, the next command would open the server.
@@ -67,7 +76,7 @@ export class FencedWriter implements BatchSink {
     const replies = await link.askAll([
       ['CONFIG', 'SET', FENCE[0], '0'],
       ['EVAL', SCRIPT, '0'].concat(commands.flatMap((words) => [String(words.length)].concat(words))),
-      ['CONFIG', 'SET', ...fence],
+      ...fence,
       ['EXEC'],
     ]);
     const results = itemsOf(replies.at(-1));

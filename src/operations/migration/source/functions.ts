@@ -7,6 +7,7 @@ import { printable } from '../../monitoring/reading/member-text.js';
 import type { MigrationContext } from '../context.js';
 import { refuse, unavailable } from '../errors.js';
 import { KeyReader, mergedLibraries } from './key-reading.js';
+import { isOldRedis } from './old-redis.js';
 
 /**
  * A fenced server refuses FUNCTION LOAD, even in a script or a transaction. So a read-only script runs the library's code in the
@@ -32,6 +33,11 @@ export class FunctionTransfer {
     const [present, wanted] = await Promise.all(
       [context.source, context.target].map((side) => KeyReader.with(side, (reader) => reader.libraries())),
     );
+    const old = (await context.source.shards()).masters.find(({ info }) => isOldRedis(info));
+    if (old !== undefined && mergedLibraries(wanted).size > 0)
+      refuse(
+        `${formatAddress(old.address)} cannot hold functions before Redis 7.0. Delete them at the target, and run the rollback again.`,
+      );
     return new FunctionTransfer(context, wanted && present && mergedLibraries(wanted), present ?? []);
   }
 

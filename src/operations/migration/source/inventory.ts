@@ -5,8 +5,10 @@ import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
+import type { Servers } from '../../backup/taking/servers.js';
 import { printable } from '../../monitoring/reading/member-text.js';
-import type { Procedure } from './procedure.js';
+import { parseUsers, type Users } from './read-fence.js';
+import { askServer, type ServerProblem } from './server-calls.js';
 
 /** The values of the two directives that the fence changes. */
 export type WriteSettings = readonly [minReplicas: string, maxLagSeconds: string];
@@ -17,15 +19,16 @@ export interface SourceServer {
   readonly info: InfoFields;
   /** Null if it refuses CONFIG GET. */
   readonly settings: WriteSettings | null;
+  /** Null if it has no ACL, or does not show it. */
+  readonly users: Users | null;
+  /** The user of this process. */
+  readonly login: string;
+  /** CONFIG REWRITE does not save the users of such a server. */
+  readonly hasAclFile: boolean;
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
   /** Under `vedette serve` a master's settings reach all members, and survive restarts. */
   readonly isServed: boolean;
-}
-
-export interface ServerProblem {
-  readonly address: HostAndPort;
-  readonly reason: string;
 }
 
 export interface Inventory {
@@ -51,28 +54,32 @@ const QUERIES = [
   ['INFO', REVISION_SECTION],
   ['CONFIG', 'GET', 'min-replicas-*'],
   ['CLUSTER', 'NODES'],
+  ['ACL', 'LIST'],
+  ['ACL', 'WHOAMI'],
+  ['CONFIG', 'GET', 'aclfile'],
 ];
 
 /** The links of backups and migrations announce this port. They can never be promoted. */
 const FOLLOWER_PORT = -1;
 const UNRELATED = 'the server at this address has no data of the source';
 
-export function* takeInventory(
+export async function takeInventory(
+  connector: Servers,
   masters: readonly HostAndPort[],
   { listed = [], remembered = [], failed = [] }: Leads = {},
-): Procedure<Inventory> {
-  const search = new Search(failed);
-  yield* search.ask(masters, 'master');
+): Promise<Inventory> {
+  const search = new Search(connector, failed);
+  await search.ask(masters, 'master');
   if (search.servers.at(0)?.isServed !== false)
     return { servers: search.servers, unreachable: [...search.problems.values()], remarks: [] };
   for (let count = 0; count < search.servers.length;) {
     count = search.servers.length;
-    yield* search.ask([...listed, ...search.servers.flatMap(peersOf)], 'listed');
+    await search.ask([...listed, ...search.servers.flatMap(peersOf)], 'listed');
     if (count < search.servers.length) continue;
     // In a cluster a replica's connection may come from an address that only its master can reach.
     if (search.servers[0].nodes.length === 0 || search.unaccountedCount > 0)
-      yield* search.ask(search.replicaEntries.filter(isValid), 'listed');
-    if (count === search.servers.length) yield* search.ask(remembered, 'remembered');
+      await search.ask(search.replicaEntries.filter(isValid), 'listed');
+    if (count === search.servers.length) await search.ask(remembered, 'remembered');
   }
   return { servers: search.servers, unreachable: search.unaccounted(listed), remarks: search.remarks };
 }
@@ -84,7 +91,10 @@ class Search {
   readonly problems: Map<string, ServerProblem>;
   private readonly found = new Map<string, SourceServer>();
 
-  constructor(private readonly failed: readonly ServerProblem[]) {
+  constructor(
+    private readonly connector: Servers,
+    private readonly failed: readonly ServerProblem[],
+  ) {
     this.problems = new Map(failed.map((problem) => [formatAddress(problem.address), problem]));
   }
 
@@ -97,17 +107,19 @@ class Search {
     return this.replicaEntries.length - this.servers.filter(isConnectedReplica).length;
   }
 
-  *ask(candidates: readonly HostAndPort[], standing: 'master' | 'listed' | 'remembered'): Procedure<void> {
+  async ask(candidates: readonly HostAndPort[], standing: 'master' | 'listed' | 'remembered'): Promise<void> {
     const isNew = (name: string): boolean =>
       !this.found.has(name) && (standing === 'master' || !this.problems.has(name));
     const addresses = [...new Map(candidates.map((each) => [formatAddress(each), each]))].filter(([name]) =>
       isNew(name),
     );
-    const replies = yield addresses.map(([, address]) => ({ address, commands: QUERIES }));
+    const replies = await Promise.all(
+      addresses.map(([, address]) => askServer(this.connector, address, QUERIES)),
+    );
     for (const [index, [name, address]] of addresses.entries()) {
       const [info] = replies[index];
       const server = serverOf(address, replies[index]);
-      const same = this.servers.find((known) => known.info.get('run_id') === server.info.get('run_id'));
+      const same = this.servers.find((known) => areSame(known, server));
       const isRelated = standing === 'master' || this.servers.some((known) => areRelated(known, server));
       const reason = info instanceof ReplyError ? printable(info.message) : isRelated ? null : UNRELATED;
       if (reason === null && same !== undefined && standing !== 'master') this.found.set(name, same);
@@ -179,20 +191,35 @@ export function nodeIdOf({ nodes }: Pick<SourceServer, 'nodes'>): string | undef
   return nodes.find(({ flags }) => flags.has('myself'))?.id;
 }
 
+export function isMaster({ info, nodes }: SourceServer): boolean {
+  const myself = nodes.find(({ flags }) => flags.has('myself'));
+  return info.has('role') ? info.get('role') === 'master' : (myself?.flags.has('master') ?? true);
+}
+
 export function describeProblems(problems: readonly ServerProblem[]): string {
   return problems.map(({ address, reason }) => `${formatAddress(address)} (${reason})`).join(', ');
 }
 
-function serverOf(address: HostAndPort, [info, revision, config, nodes]: readonly Reply[]): SourceServer {
+function serverOf(address: HostAndPort, replies: readonly Reply[]): SourceServer {
+  const [info, revision, config, nodes, users, login, aclFile] = replies;
   const [minReplicas, maxLag] = [FENCE[0], FENCE[2]].map((name) => fieldsOf(config)?.get(name));
   return {
     address,
     name: formatAddress(address),
     info: infoFields(info),
     settings: minReplicas === undefined || maxLag === undefined ? null : [minReplicas, maxLag],
+    users: Array.isArray(users) && typeof login === 'string' ? parseUsers(users) : null,
+    login: typeof login === 'string' ? login : '',
+    hasAclFile: Boolean(fieldsOf(aclFile)?.get('aclfile')),
     nodes: typeof nodes === 'string' ? parseClusterNodes(nodes) : [],
     isServed: infoFields(revision).has(REVISION_SECTION),
   };
+}
+
+/** Whether two addresses lead to one process. */
+function areSame(known: SourceServer, other: SourceServer): boolean {
+  const [id, otherId] = [known, other].map((server) => server.info.get('run_id') ?? nodeIdOf(server));
+  return id !== undefined && id === otherId && nodeIdOf(known) === nodeIdOf(other);
 }
 
 function peersOf({ nodes }: SourceServer): HostAndPort[] {

@@ -1,10 +1,10 @@
 /** Reads the keys of all masters of a side by SCAN and DUMP, which every server and managed service offers. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { sameAddress, type HostAndPort } from '../../../client/address.js';
-import { keyCountsIn } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Shards, Side } from '../side.js';
 import { describeEvictions } from './eviction-watch.js';
+import { keysAt } from './key-counts.js';
 import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-reader.js';
 
 const MAX_PAGE_KEYS = 1000;
@@ -27,8 +27,9 @@ export class KeyReader {
   private constructor(
     readonly shards: Shards,
     private readonly links: readonly TargetLink[],
+    { platform, hints }: Side,
   ) {
-    this.readers = links.map((link) => new ValueReader(link));
+    this.readers = links.map((link) => new ValueReader(link, platform.clock, hints.allowsEviction === true));
   }
 
   /** @param masters further masters to scan, if they own no slot */
@@ -42,20 +43,25 @@ export class KeyReader {
       ({ address }) => !shards.masters.some((owner) => sameAddress(owner.address, address)),
     );
     return await side.withLinks([...shards.masters, ...others], async (links) => {
-      const reader = new KeyReader(shards, links);
+      const reader = new KeyReader(shards, links, side);
       await Promise.all(reader.readers.map((each) => each.open()));
       return await use(reader);
     });
   }
 
+  /** Before Redis 7.0 the stream has relative expiry times, so they are later in the target by the lag. */
+  get streamsRelativeExpiry(): boolean {
+    return this.readers.some(({ isOldRedis }) => isOldRedis);
+  }
+
   /** A key may come twice. @param purpose what the caller reads of each page */
   async *pages(purpose: 'names' | 'values' = 'values'): AsyncIterable<KeyPage> {
     for (const [shard, reader] of this.readers.entries()) {
-      for (const database of keyCountsIn(await reader.link.info('keyspace')).keys()) {
+      for (const database of (await keysAt(reader.link)).byDatabase.keys()) {
         let cursor = '0';
         do {
           const count = Math.min(MAX_PAGE_KEYS, Math.floor(reader.budgetBytes / NAME_BYTES));
-          const [reply] = await reader.call(database, [['SCAN', cursor, 'COUNT', String(count)]]);
+          const reply = await reader.scan(database, cursor, count, purpose === 'values');
           const [next, found] = itemsOf(reply);
           for (const keys = itemsOf(found).map(textOf); keys.length > 0;)
             yield { shard, database, keys: keys.splice(0, purpose === 'names' ? count : this.pageKeys) };
@@ -106,7 +112,7 @@ export class KeyReader {
   async libraries(): Promise<Map<string, string>[] | null> {
     const lists = await Promise.all(this.links.map((link) => link.ask(['FUNCTION', 'LIST', 'WITHCODE'])));
     for (const [shard, list] of lists.entries()) {
-      if (list.type !== 'error') continue;
+      if (list.type !== 'error' || this.readers[shard].isOldRedis) continue;
       if (/^(ERR|NOPERM) /.test(list.text)) return null;
       throw this.links[shard].refusal(list.text, 'FUNCTION LIST');
     }

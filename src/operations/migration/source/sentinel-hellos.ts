@@ -46,9 +46,10 @@ export async function confirmedHellos(
       others.some(({ address }) => formatAddress(address) !== formatAddress(hello.address))
     )
       continue;
-    const user = / user=(\S+)/.exec(line)?.[1] ?? '';
+    // Redis 5 has no users, so every client may promote replicas.
+    const user = / user=(\S+)/.exec(line)?.[1];
     const [permission] =
-      user === self
+      user === undefined || user === self
         ? ['OK']
         : await servers.pipeline(server, [['ACL', 'DRYRUN', user, 'SLAVEOF', 'NO', 'ONE']]);
     if (permission === 'OK' && (await resolved(platform, hello.address.host)) === host) confirmed.push(hello);

@@ -14,6 +14,7 @@ import { answersOf, findMasters, type Source } from '../../backup/taking/masters
 import { modeOf } from '../../backup/taking/server-state.js';
 import { Servers } from '../../backup/taking/servers.js';
 import { asMigrationError, refuse } from '../errors.js';
+import { MIN_MAJOR_VERSION, releaseOf } from './old-redis.js';
 import { confirmedHellos } from './sentinel-hellos.js';
 
 export interface Topology extends Pick<Source, 'mode' | 'seeds' | 'name'> {
@@ -28,8 +29,6 @@ export interface Detection {
   readonly login: Login;
   readonly askMembers: (address: HostAndPort, info: InfoFields) => Promise<Topology>;
 }
-
-const MIN_MAJOR_VERSION = 7;
 
 const topologyShape = v.object({
   mode: v.picklist(['server', 'sentinel', 'cluster']),
@@ -57,14 +56,16 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
     });
     const info = infoFields(reply);
     if (modeOf({ info }) === 'sentinel') return await groupOfSentinel(detection, address);
-    if (Number.parseInt(info.get('redis_version') ?? '', 10) < MIN_MAJOR_VERSION)
-      refuse(`${formatAddress(address)} is older than Redis 7.0. Upgrade it first.`);
+    if (releaseOf(info) < MIN_MAJOR_VERSION)
+      refuse(`${formatAddress(address)} is older than Redis ${MIN_MAJOR_VERSION}.0. Upgrade it first.`);
     const [revision, nodes, subscribers] = await servers.pipeline(address, [
       ['INFO', REVISION_SECTION],
       ['CLUSTER', 'NODES'],
       ['PUBSUB', 'NUMSUB', HELLO_CHANNEL],
     ]);
-    if (modeOf({ info }) === 'cluster') {
+    const mode =
+      modeOf({ info }) ?? (typeof nodes === 'string' && nodes.includes('myself') ? 'cluster' : undefined);
+    if (mode === 'cluster') {
       const others = parseClusterNodes(String(nodes)).flatMap((node) =>
         node.flags.has('myself') ? [] : (node.address ?? []),
       );

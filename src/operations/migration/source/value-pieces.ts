@@ -7,6 +7,7 @@ const FIRST_PIECE_ELEMENTS = 8;
 const MAX_PIECE_ELEMENTS = 1000;
 /** The framing of an element in a reply. */
 const FRAME_BYTES = 16;
+const MAX_ID_PART = 2n ** 64n - 1n;
 /** The key was deleted or replaced during the read. */
 const VANISHED = /^(WRONGTYPE|NOGROUP|ERR no such key)/;
 
@@ -99,7 +100,8 @@ class PieceReader {
       if (!hasFieldExpiry) continue;
       const fields = pairs.filter((_, at) => at % 2 === 0);
       const reply = await value.ask(['HPEXPIRETIME', key, 'FIELDS', String(fields.length)].concat(fields));
-      if (reply.type === 'error' && reply.text.startsWith('ERR unknown command')) hasFieldExpiry = false;
+      if (reply.type === 'error' && /^ERR .*(unknown command|not supported|unsupported)/i.test(reply.text))
+        hasFieldExpiry = false;
       else
         for (const [index, atMs] of textsOf(this.checked(reply, 'HPEXPIRETIME')).entries())
           // A field that has expired since the scan gets a time in the past.
@@ -123,7 +125,10 @@ class PieceReader {
       commands.push(['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y']);
     commands.push([
       ...['XSETID', key, lastId],
-      ...['ENTRIESADDED', info('entries-added'), 'MAXDELETEDID', info('max-deleted-entry-id')],
+      // Redis 5 and 6 do not count these.
+      ...(info('entries-added') === ''
+        ? []
+        : ['ENTRIESADDED', info('entries-added'), 'MAXDELETEDID', info('max-deleted-entry-id')]),
     ]);
     for (const group of itemsOf(await this.call(['XINFO', 'GROUPS', key])).map(fieldsOf)) {
       const name = group('name');
@@ -166,7 +171,9 @@ class PieceReader {
       );
       isLast = entries.length < this.count;
       if (entries.length > 0) yield entries;
-      start = `(${textOf(entries.at(-1)?.[0])}`;
+      const next = isLast ? null : idAfter(textOf(entries.at(-1)?.[0]));
+      if (next === null) return;
+      start = next;
     }
   }
 
@@ -217,6 +224,13 @@ class PieceReader {
     if (VANISHED.test(reply.text)) return undefined;
     throw this.value.refusal(reply.text, command);
   }
+}
+
+/** Null after the largest id. Exclusive ranges need Redis 6.2. */
+function idAfter(id: string): string | null {
+  const [time, sequence] = id.split('-').map(BigInt);
+  if (sequence < MAX_ID_PART) return `${time}-${sequence + 1n}`;
+  return time < MAX_ID_PART ? `${time + 1n}-0` : null;
 }
 
 function textsOf(reply: WireReply | undefined): string[] {

@@ -3,15 +3,19 @@
  * its free memory, and a value above that bound is read in pieces. Estimates choose the sizes, but a server that might evict is only
  * asked for a value or a piece that is known to fit.
  */
+import type { Platform } from '../../../base/platform/platform.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { infoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Words } from '../../backup/taking/servers.js';
 import { formatBytes } from '../../monitoring/format.js';
 import { countedBytes } from '../checking/capacity.js';
+import { DENIAL } from '../checking/probes.js';
 import { refuse } from '../errors.js';
 import { boundedCommand, isScriptDenied, withheldBytes } from './bounded-reply.js';
 import { EvictionWatch } from './eviction-watch.js';
+import { isOldRedis } from './old-redis.js';
 import { isPieceType, LENGTH_COMMANDS, readPieces } from './value-pieces.js';
 
 export const MAX_REPLY_BYTES = 4 * 1024 * 1024;
@@ -29,11 +33,16 @@ const MAX_COMPRESSION_RATIO = 100;
 /** For a server that refuses MEMORY USAGE. */
 const ASSUMED_ELEMENT_BYTES = 1024;
 
-/** The value is a DUMP payload, or the commands that rebuild it. */
-export type DumpedKey = {
+interface Expiry {
   /** Unix time in milliseconds, as digits; `-1` for none. */
   readonly expiresAt: string;
-} & ({ readonly payload: string } | { readonly type: string; readonly commands: readonly string[][] });
+  /** The server has only told the remaining time, so `expiresAt` is a little late. */
+  readonly isExpiryInexact?: boolean;
+}
+
+/** The value is a DUMP payload, or the commands that rebuild it. */
+export type DumpedKey = Expiry &
+  ({ readonly payload: string } | { readonly type: string; readonly commands: readonly string[][] });
 
 export function bytesOf(dump: DumpedKey): number {
   if ('payload' in dump) return dump.payload.length;
@@ -56,6 +65,9 @@ export function wholeReplyBytes(freeBytes: number): number {
 }
 
 export class ValueReader {
+  isOldRedis = false;
+  private hasDump = true;
+  private expiryCommand: 'PEXPIRETIME' | 'PTTL' = 'PEXPIRETIME';
   private freeBytes = Infinity;
   private usedBytes = 0;
   private evicts = false;
@@ -65,8 +77,12 @@ export class ValueReader {
 
   private readonly evictions: EvictionWatch;
 
-  constructor(readonly link: TargetLink) {
-    this.evictions = new EvictionWatch(link.name);
+  constructor(
+    readonly link: TargetLink,
+    private readonly clock: Platform['clock'],
+    allowsEviction: boolean,
+  ) {
+    this.evictions = new EvictionWatch(link.name, allowsEviction);
   }
 
   /** The bound for the replies in flight. */
@@ -91,12 +107,15 @@ export class ValueReader {
   }
 
   async open(): Promise<void> {
-    // Reading every key would disturb the order of eviction. Redis 7.0 lacks the first command, and managed services the second.
-    const [, config] = await this.link.askAll([
+    // Reading every key would disturb the order of eviction. Redis 7.0 lacks the first command, and managed services CONFIG.
+    const [, server, ...configs] = await this.link.askAll([
       ['CLIENT', 'NO-TOUCH', 'ON'],
-      ['CONFIG', 'GET', 'client-output-buffer-limit', 'maxmemory-clients'],
+      ['INFO', 'server'],
+      ['CONFIG', 'GET', 'client-output-buffer-limit'],
+      ['CONFIG', 'GET', 'maxmemory-clients'],
     ]);
-    for (const value of itemsOf(config).map(textOf))
+    this.isOldRedis = isOldRedis(infoFields(textOf(server)));
+    for (const value of configs.flatMap(itemsOf).map(textOf))
       for (const digits of /^(?:normal (\d+) (\d+) .*|(\d+))$/.exec(value)?.slice(1) ?? [])
         this.clientLimitBytes = Math.min(this.clientLimitBytes, Number(digits) || Infinity);
     await this.measure();
@@ -137,6 +156,20 @@ export class ValueReader {
     return dumps;
   }
 
+  /** @param isMeasured a server at risk measures the names first, if it runs scripts */
+  async scan(database: number, cursor: string, maxCount: number, isMeasured: boolean): Promise<WireReply> {
+    const wordsFor = (count: number): Words => ['SCAN', cursor, 'COUNT', String(count)];
+    for (let count = maxCount; isMeasured && this.isAtRisk; count = Math.ceil(count / 4)) {
+      const command = boundedCommand([], wordsFor(count), this.wholeBytes, this.isOldRedis);
+      const [reply] = await this.ask(database, [command]);
+      if (reply.type === 'error') break;
+      const bytes = withheldBytes(reply);
+      if (bytes === null) return reply;
+      if (count === 1) this.refuseTooLarge('the name of a key', bytes);
+    }
+    return (await this.call(database, [wordsFor(maxCount)]))[0];
+  }
+
   /** Rejects for an error reply. */
   async call(database: number, commands: readonly Words[]): Promise<WireReply[]> {
     const replies = await this.ask(database, commands);
@@ -154,15 +187,56 @@ export class ValueReader {
   }
 
   private async dump(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
-    const commands = keys.flatMap((key) => [
-      ['DUMP', key],
-      ['PEXPIRETIME', key],
-    ]);
-    const texts = (await this.call(database, commands)).map(textOf);
-    return keys.map((_, index) => {
-      const [payload, expiresAt] = [texts[2 * index], texts[2 * index + 1]];
-      return payload === '' || expiresAt === '-2' ? null : { payload, expiresAt };
+    if (!this.hasDump) {
+      const dumps: (DumpedKey | null)[] = [];
+      for (const key of keys) dumps.push(await this.readLarge(database, key, ASSUMED_ELEMENT_BYTES));
+      return dumps;
+    }
+    const { replies, expiries } = await this.askWithExpiries(
+      database,
+      keys,
+      keys.map((key) => ['DUMP', key]),
+    );
+    const error = replies.find(({ type }) => type === 'error');
+    if (error !== undefined && !DENIAL.test(textOf(error))) throw this.link.refusal(textOf(error), 'DUMP');
+    if (error !== undefined) {
+      this.hasDump = false;
+      return await this.dump(database, keys);
+    }
+    return replies.map(textOf).map((payload, index) => {
+      const expiry = expiries[index];
+      return payload === '' || expiry === null ? null : { payload, ...expiry };
     });
+  }
+
+  /** Sends the commands, and reads the expiry time of each key after them. That is null for a key that does not exist. */
+  private async askWithExpiries(
+    database: number,
+    keys: readonly string[],
+    commands: readonly Words[],
+  ): Promise<{ replies: WireReply[]; expiries: (Expiry | null)[] }> {
+    const { expiryCommand } = this;
+    const isRelative = expiryCommand === 'PTTL';
+    const questions = [...keys.map((key) => [expiryCommand, key]), ...(isRelative ? [['TIME']] : [])];
+    const replies = await this.ask(database, [...commands, ...questions]);
+    const answers = replies.splice(commands.length);
+    // A service that refuses TIME leaves only the local clock.
+    const [seconds, microseconds] = itemsOf(isRelative ? answers.pop() : undefined).map((item) =>
+      Number(textOf(item)),
+    );
+    const nowMs = seconds === undefined ? this.clock.nowMs() : 1000 * seconds + microseconds / 1000;
+    const error = answers.find(({ type }) => type === 'error');
+    if (error !== undefined) {
+      if (isRelative || !DENIAL.test(textOf(error))) throw this.link.refusal(textOf(error), expiryCommand);
+      this.expiryCommand = 'PTTL';
+      return await this.askWithExpiries(database, keys, commands);
+    }
+    const expiries = answers.map(textOf).map((text) => {
+      if (text === '-2') return null;
+      if (text === '-1' || !isRelative) return { expiresAt: text };
+      return { expiresAt: String(BigInt(text) + BigInt(Math.floor(nowMs))), isExpiryInexact: true };
+    });
+    return { replies, expiries };
   }
 
   /** On a server at risk, a size within the budget is measured, because its value is read whole. Others are estimates. */
@@ -182,7 +256,9 @@ export class ValueReader {
       hasUsages ? sizes[index] < SIZE_SAMPLES : ['string', 'none'].includes(shapes[index].type);
     const unsure = [...keys.keys()].filter((index) => sizes[index] <= this.budgetBytes && !isExact(index));
     const commands = unsure.map((index) =>
-      hasUsages ? usageCommand(keys[index], 0) : boundedCommand(keys[index], ['DUMP', keys[index]], 0),
+      hasUsages
+        ? usageCommand(keys[index], 0)
+        : boundedCommand([keys[index]], ['DUMP', keys[index]], 0, this.isOldRedis),
     );
     for (const [at, reply] of (await this.ask(database, commands)).entries()) {
       if (isScriptDenied(reply)) this.refuseUnmeasured(keys[unsure[at]]);
@@ -212,14 +288,18 @@ export class ValueReader {
   private async readLarge(database: number, key: string, estimatedBytes: number): Promise<DumpedKey | null> {
     const [{ type, length }] = await this.shapesOf(database, [key]);
     if (!isPieceType(type)) {
-      if (type !== 'none' && this.evicts && estimatedBytes > this.wholeBytes)
-        this.refuseTooLarge(key, estimatedBytes);
+      if (type === 'none') return null;
+      if (!this.hasDump)
+        refuse(`${this.link.name} refuses DUMP, so the key ${quoteBytes(key)} cannot be read.`);
+      if (this.evicts && estimatedBytes > this.wholeBytes)
+        this.refuseTooLarge(`the key ${quoteBytes(key)}`, estimatedBytes);
       return (await this.dump(database, [key]))[0];
     }
     const maxBytes =
       this.isAtRisk && type !== 'string' ? await this.maxBytesOf(database, key, type, estimatedBytes) : 0;
     if (
       type === 'stream' &&
+      this.hasDump &&
       Math.max(estimatedBytes, maxBytes) <= Math.min(this.roomBytes, MAX_STREAM_DUMP_BYTES)
     )
       return (await this.dump(database, [key]))[0];
@@ -235,8 +315,8 @@ export class ValueReader {
       askWhole: fits ? ask : (words) => this.askWhole(database, key, words),
       refusal: (text, name) => this.link.refusal(text, name),
     });
-    const [expiresAt] = (await this.call(database, [['PEXPIRETIME', key]])).map(textOf);
-    return expiresAt === '-2' ? null : { type, commands, expiresAt };
+    const [expiry] = (await this.askWithExpiries(database, [key], [])).expiries;
+    return expiry && { type, commands, ...expiry };
   }
 
   /** No piece of the collection is larger. Infinity if that is unknown, or not worth a pass over all elements. */
@@ -259,7 +339,7 @@ export class ValueReader {
     words: Words,
     limitBytes: number,
   ): Promise<WireReply | number> {
-    const [reply] = await this.ask(database, [boundedCommand(key, words, limitBytes)]);
+    const [reply] = await this.ask(database, [boundedCommand([key], words, limitBytes, this.isOldRedis)]);
     if (isScriptDenied(reply)) this.refuseUnmeasured(key);
     // A large value takes long, and the server's clients use memory meanwhile.
     await this.measure();
@@ -273,12 +353,12 @@ export class ValueReader {
       words,
       Math.min(this.wholeBytes, Number.MAX_SAFE_INTEGER),
     );
-    return typeof reply === 'number' ? this.refuseTooLarge(key, reply) : reply;
+    return typeof reply === 'number' ? this.refuseTooLarge(`the key ${quoteBytes(key)}`, reply) : reply;
   }
 
-  private refuseTooLarge(key: string, bytes: number): never {
+  private refuseTooLarge(subject: string, bytes: number): never {
     refuse(
-      `Reading the key ${quoteBytes(key)} could make ${this.link.name} evict keys: a part of ${formatBytes(bytes)} cannot be split. ` +
+      `Reading ${subject} could make ${this.link.name} evict keys: a part of ${formatBytes(bytes)} cannot be split. ` +
         `That needs ${formatBytes(bytes / SHARE_OF_FREE_MEMORY)} of free memory, and ${formatBytes(this.freeBytes)} are free. Raise maxmemory there, and try again.`,
     );
   }

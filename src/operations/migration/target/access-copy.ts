@@ -4,10 +4,12 @@ import { parseJson } from '../../../base/platform/json-shapes.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { fieldsOf, ReplyError } from '../../../client/reply.js';
 import { partsOf, type Subject } from '../../../instance/administration/changes.js';
+import type { MigrationRecord } from '../../../instance/migration/record.js';
 import { accessRevisionOf } from '../../backup/taking/group-access.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
 import { accessOfSource, isGap, SOURCE_QUESTIONS } from '../source/access.js';
+import { releaseOf } from '../source/old-redis.js';
 import { withoutUnknownRules } from './unknown-rules.js';
 import type { TargetState } from './state.js';
 
@@ -26,6 +28,10 @@ export interface AccessPlan {
   readonly gaps: readonly string[];
 }
 
+export function copiedSubjects({ subjects = '' }: MigrationRecord): Subject[] {
+  return parseJson(subjects, subjectsShape) ?? [];
+}
+
 export async function planAccess(
   { source, target }: MigrationContext,
   state: TargetState,
@@ -38,14 +44,18 @@ export async function planAccess(
   const hashes = defaultUser?.match(/(?<= #)\w+/g) ?? [];
   const { masters } = await source.shards();
   const replies = await Promise.all(
-    masters.map(({ address }) => source.servers.pipeline(address, SOURCE_QUESTIONS)),
+    masters.map(async ({ address, info }) => {
+      const [users, settings] = await source.servers.pipeline(address, SOURCE_QUESTIONS);
+      // Redis 5 has no users.
+      return [releaseOf(info) < 6 ? [] : users, settings];
+    }),
   );
   const shards = await withoutUnknownRules(
     replies.map((each) => accessOfSource(each, hashes)),
     (requests) => target.servers.pipeline(state.shards.masters[0].address, requests),
   );
   const wanted = new Map(shards.toReversed().flatMap(({ assignments }) => assignments));
-  const copied = parseJson(state.first.subjects ?? '', subjectsShape) ?? [];
+  const copied = copiedSubjects(state.first);
   const present = new Map(accessOfSource(ofTarget, hashes).assignments);
   // A copied setting that is missing from the assignments has returned to its default.
   for (const subject of copied.filter((each) => present.has(each) && !wanted.has(each))) {

@@ -6,13 +6,13 @@ import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import { cleared, ID_LENGTH, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
-import { formerName } from '../../../instance/migration/retained-keys.js';
 import type { TargetContext } from '../context.js';
 import { KeyReader } from '../source/key-reading.js';
 import { isCompleteCopy, type TargetState } from './state.js';
 
 /** The fields that describe the keys under their own names. */
-export const COPY_FIELDS = /^(position:\d+|failure|copy|layout|streams|scanned|scanEnded)$/;
+export const COPY_FIELDS =
+  /^((position|snapshot):\d+|failure|copy|dataset|layout|streams|scanned|scanEnded)$/;
 export const RETENTION_FIELDS = /^(retained\w*|retention)$/;
 const SOURCE_FIELDS = /^(source|topology|identity)$/;
 
@@ -23,15 +23,6 @@ export function fallbackRecords({ records }: TargetState): readonly MigrationRec
   return isCompleteCopy(records)
     ? records
     : records.map((record) => (holdsFormerCopy(record) ? retainedFieldsOf(record) : record));
-}
-
-/** The name of a shard's key in the copy of {@link fallbackRecords}; null if it belongs to another copy. */
-export function nameInFallback({ records }: TargetState, shard: number): (key: string) => string | null {
-  const { retained, retention } = records[shard];
-  if (retained === undefined) return (key) => key;
-  if (retention === 'discarding' || isCompleteCopy(records))
-    return (key) => (formerName(retained, key) === null ? key : null);
-  return (key) => formerName(retained, key) ?? (retention === 'saved' ? null : key);
 }
 
 export class Retention {

@@ -13,22 +13,17 @@ import {
   type MigrationRecord,
 } from '../../../instance/migration/record.js';
 import type { SweepAction } from '../../../instance/migration/retained-keys.js';
+import { compareDatasets } from '../../../replication/dataset/comparison.js';
 import type { Position } from '../../backup/format/types.js';
+import { historyUpTo } from '../datasets.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
 import type { Shards, Side } from '../side.js';
+import { ownerField } from './ownership.js';
+import { parsePosition, type StreamPosition } from './positions.js';
 
 /** The value of `scanned` until a verification has found no difference. */
 export const UNVERIFIED = 'unverified';
 const REPLICA_WAIT_MS = 1000;
-
-export interface StreamPosition extends Position {
-  /** The database that the stream has selected. */
-  readonly database: number;
-}
-
-export function positionField(stream: number, { replid, offset, database }: StreamPosition): MigrationRecord {
-  return { [`position:${stream}`]: `${replid} ${offset} ${database}` };
-}
 
 /** The error for an error reply to the command MIGRATION. */
 export function targetError(name: string, reply: string): MigrationError {
@@ -100,19 +95,20 @@ export class TargetState {
 
   /** The position of each target shard in the stream of a source shard; null until its full copy is complete. */
   positionsOf(stream: number): StreamPosition[] | null {
-    const positions = this.records.flatMap((record) => {
-      const [replid, offset, database] = record[`position:${stream}`]?.split(' ') ?? [];
-      return replid === undefined ? [] : { replid, offset: Number(offset), database: Number(database) };
-    });
+    const positions = this.records.flatMap((record) => parsePosition(record[`position:${stream}`]) ?? []);
     return this.isOneCopy && positions.length === this.records.length ? positions : null;
   }
 
   /** Whether every shard has all writes that the source's masters had when they were read. */
   hasReached(source: Shards): boolean {
+    const datasetAt = ({ replid, offset }: Position) => ({
+      label: null,
+      shards: [{ slots: null, ...historyUpTo({ replid, offset }) }],
+    });
     return (
       source.masters.every((master, stream) =>
         this.positionsOf(stream)?.every(
-          ({ replid, offset }) => replid === master.replid && offset >= master.offset,
+          (position) => compareDatasets(datasetAt(position), datasetAt(master)).relation === 'contains',
         ),
       ) &&
       !this.hasRetainedKeys &&
@@ -165,10 +161,15 @@ export class TargetState {
     }
   }
 
-  /** Lets clients write. */
-  open(): Promise<void> {
+  /** Binds the record to the present servers. */
+  get owner(): MigrationRecord {
+    return ownerField(this.shards);
+  }
+
+  /** Lets clients write. @param fields further changes of the record */
+  open(fields: MigrationRecord = {}): Promise<void> {
     return this.inOrder(async (shard, record) => {
-      if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '' });
+      if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '', ...fields });
     });
   }
 

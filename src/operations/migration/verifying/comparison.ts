@@ -32,11 +32,15 @@ const STREAM_WORDS: Readonly<Record<string, number | undefined>> = {
 /** A read may change the cached cardinality of a HyperLogLog. */
 const HYPERLOGLOG_CACHE = /^(HYLL[^]{4})[^]{8}/;
 
-/** Null if the key is equal on both sides. */
+/** The time that may pass between PTTL and the reading of the clock. */
+const EXPIRY_TOLERANCE_MS = 1000;
+
+/** Null if the key is equal on both sides. @param mayExpireLater the target has applied relative times with a delay */
 export function differenceOf(
   nowMs: number,
   source: DumpedKey | null,
   target: DumpedKey | null,
+  mayExpireLater = false,
 ): DifferenceKind | null {
   const [first, second] = [source, target].map(bodyOf);
   if (first !== second || first === undefined) {
@@ -59,7 +63,11 @@ export function differenceOf(
       return 'value';
   }
   // Vedette rounds times above 2^53 ms to a double.
-  return Number(source?.expiresAt ?? 0) === Number(target?.expiresAt ?? 0) ? null : 'expiry';
+  const delayMs = Number(target?.expiresAt ?? 0) - Number(source?.expiresAt ?? 0);
+  if (source?.isExpiryInexact !== true || target?.expiresAt === '-1') return delayMs === 0 ? null : 'expiry';
+  return delayMs >= -EXPIRY_TOLERANCE_MS && (mayExpireLater || delayMs <= EXPIRY_TOLERANCE_MS)
+    ? null
+    : 'expiry';
 }
 
 /** Undefined for a value that was read in pieces. */

@@ -22,15 +22,17 @@ export class CountCheck {
    */
   async expectNoShortfall(catchUp?: () => Promise<void>): Promise<void> {
     const { context, census } = this;
-    const field = this.isFollowed ? 'keys' : 'persistentKeys';
     for (let round = 1; ; round++) {
       const before = catchUp === undefined ? null : await census.count(context.source);
       await catchUp?.();
       const target = await countKeys(context.target, (await context.target.shards()).masters);
       const source = await census.count(context.source);
-      if (source[field] <= target[field] || (before !== null && before.offsets !== source.offsets)) return;
-      if (round === ROUNDS)
-        throw new MigrationError('DIFFERENT', census.describeShortfall(source[field], target[field]));
+      const [wanted, found] =
+        this.isFollowed || source.persistentKeys === null || target.persistentKeys === null
+          ? [source.keys, target.keys]
+          : [source.persistentKeys, target.persistentKeys];
+      if (wanted <= found || (before !== null && before.offsets !== source.offsets)) return;
+      if (round === ROUNDS) throw new MigrationError('DIFFERENT', census.describeShortfall(wanted, found));
       await delay(context.platform.timers, ROUND_PAUSE_MS);
     }
   }

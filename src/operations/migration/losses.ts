@@ -1,0 +1,85 @@
+/**
+ * What a step would lose by deleting the data of one side. Each function resolves to a sentence that names the loss, or to null
+ * if there is evidence that nothing is lost: the other side contains the dataset, or both have the same data.
+ */
+import type { MigrationRecord } from '../../instance/migration/record.js';
+import { compareDatasets, type Comparison } from '../../replication/dataset/comparison.js';
+import type { DatasetIdentity } from '../../replication/dataset/identity.js';
+import { counted } from '../monitoring/format.js';
+import type { MigrationContext } from './context.js';
+import { datasetOfCopy, parseDataset, readDataset, UNKNOWN_DATASET } from './datasets.js';
+import type { Shards } from './side.js';
+import { Census } from './source/census.js';
+import { isFenced, letsScriptsWrite } from './source/fence.js';
+import type { Inventory } from './source/inventory.js';
+import { writeCounters } from './source/write-counters.js';
+import { restoreSinceCutover } from './target/ownership.js';
+import { fallbackRecords } from './target/retention.js';
+import { isCompleteCopy, type TargetState } from './target/state.js';
+import { haveSameData } from './verifying/same-data.js';
+
+export class Losses {
+  constructor(
+    private readonly context: MigrationContext,
+    private readonly state: TargetState,
+  ) {}
+
+  /** If the target's data were deleted, before a cutover or after the commit of a rollback. */
+  async ofTarget(shards: Shards): Promise<string | null> {
+    const { context, state } = this;
+    if (state.keyCount === 0) return null;
+    const isCopy = state.first.phase === 'importing';
+    const known = isCopy
+      ? [...new Set([...state.records, ...fallbackRecords(state)])].flatMap(
+          (each) => this.copyIn(each, shards) ?? [],
+        )
+      : [parseDataset(state.first.refilled) ?? UNKNOWN_DATASET];
+    const present = await readDataset(context.source, shards);
+    const doubts = known
+      .map((each) => compareDatasets(present, each))
+      .filter(({ relation }) => relation !== 'contains');
+    if (doubts.length === 0) return null;
+    if (!state.hasRetainedKeys && (await haveSameData(context, !isCopy || isCompleteCopy(state.records))))
+      return null;
+    const doubt = doubts.find(({ relation }) => relation !== 'unknown') ?? doubts[0];
+    return describeLoss(context.source.name, doubt, 'writes that only the target has');
+  }
+
+  /** If a rollback replaced the source's data. */
+  async ofSource(shards: Shards, inventory: Inventory): Promise<string | null> {
+    const { context, state } = this;
+    const { source } = context;
+    const present = await readDataset(source, shards);
+    const keyCount = present.shards.reduce((sum, shard) => sum + (shard.keyCount ?? 0), 0);
+    if (keyCount === 0) return null;
+    if (state.keyCount === 0)
+      return `The target is empty, so a rollback would only delete the ${counted(keyCount, 'key')} of ${source.name}.`;
+    const restore = restoreSinceCutover(state);
+    if (restore !== null) return describeLoss('The target', restore, `data that only ${source.name} has`);
+    // The record travels with the data, so they descend from the copy. That contained the source at the cutover.
+    if (await this.hasHadNoWriter(inventory)) return null;
+    const comparison = compareDatasets(this.copyIn(state.first, shards) ?? UNKNOWN_DATASET, present);
+    if (comparison.relation === 'contains' || (await haveSameData(context))) return null;
+    return `${source.name} has been without a complete fence, so it may have writes since the cutover that the target lacks.`;
+  }
+
+  /** Offsets cannot show this for a stock server, because heartbeats and expiring keys advance them. */
+  private async hasHadNoWriter(inventory: Inventory): Promise<boolean> {
+    const { phase, unfenced, quiet, former } = this.state.first;
+    const { masters } = new Census(inventory);
+    // What an interrupted rollback has left in the source comes from the target.
+    if (phase === 'exporting')
+      return unfenced === undefined && (former === undefined || masters.every(isFenced));
+    if (unfenced === undefined && masters.every((each) => isFenced(each) && !letsScriptsWrite(each)))
+      return true;
+    return quiet !== undefined && quiet === (await writeCounters(this.context.source));
+  }
+
+  private copyIn(record: MigrationRecord, shards: Shards): DatasetIdentity | null {
+    return datasetOfCopy(record, record.layout === this.state.layoutWith(shards) ? shards : null);
+  }
+}
+
+export function describeLoss(subject: string, { relation, reason }: Comparison, writes: string): string {
+  return `${subject} ${relation === 'lacks-writes' ? 'lacks' : 'may lack'} ${writes}, because ${reason}.`;
+}

@@ -1,0 +1,28 @@
+/** How Redis 5 and 6 differ from later releases. Pure. */
+import type { InfoFields } from '../../../client/info.js';
+import { FOOTER_BYTES } from '../../../data/rdb/format.js';
+import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
+import type { Words } from '../../backup/taking/servers.js';
+
+export const MIN_MAJOR_VERSION = 5;
+const RDB_VERSION = 9;
+
+/** NaN if the server does not tell. */
+export function releaseOf(info: InfoFields): number {
+  return Number.parseFloat(info.get('redis_version') ?? '');
+}
+
+export function isOldRedis(info: InfoFields): boolean {
+  return releaseOf(info) < 7;
+}
+
+/** A command of a rollback in the forms that Redis 5 knows. Only strings may come as payloads. */
+export function forOldRedis(words: Words): Words[] {
+  const [name, key] = words;
+  if (name === 'SET' && words[3] === 'PXAT') return [words.slice(0, 3), ['PEXPIREAT', key, words[4]]];
+  if (name === 'XSETID') return [words.slice(0, 3)];
+  if (name === 'XGROUP') return words[1] === 'CREATE' ? [words.slice(0, 5)] : [];
+  if (name !== 'RESTORE') return [words];
+  const body = Buffer.from(words[3].slice(0, -FOOTER_BYTES), 'latin1');
+  return [words.with(3, withFooter(body, RDB_VERSION).latin1Slice())];
+}

@@ -1,0 +1,148 @@
+/**
+ * The part of the fence that stops reads and messages, as ACL commands. Pure.
+ *
+ * Each user loses those permissions, and a disabled user beside it keeps the former ones. So each server has all that is needed to
+ * undo its fence. The migration itself reads as the saved form of its own user, which is enabled and has the same passwords.
+ */
+import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
+import { isPasswordRule } from '../../../instance/administration/default-user.js';
+import type { Words } from '../../backup/taking/servers.js';
+import type { SourceServer } from './inventory.js';
+import { isOldRedis } from './old-redis.js';
+
+export const SAVED_PREFIX = 'vedette:unfenced:';
+
+/** The rules of each user by its name, as ACL LIST has them. */
+export type Users = ReadonlyMap<string, Words>;
+
+/** Failovers depend on these channels. Members also publish the events of a sentinel. */
+const SYSTEM_CHANNELS = [`&${HELLO_CHANNEL}`, '&__vedette__:*', '&+*', '&-*'];
+const SYSTEM_CHANNEL = /^&(__sentinel__|__vedette__|[+-])/;
+
+/** Valkey 9.2 lists its roles too. */
+export function parseUsers(lines: readonly unknown[]): Users {
+  return new Map(
+    lines.flatMap((line) => {
+      const [keyword, name, ...rules] = String(line).split(' ');
+      return keyword === 'user' ? [[name, rules] as const] : [];
+    }),
+  );
+}
+
+/** The users as they would be without the fence. */
+export function unfencedUsers(users: Users): Users {
+  const entries = [...users].filter(([name]) => !name.startsWith(SAVED_PREFIX));
+  return new Map(
+    entries.map(([name, rules]) => {
+      const saved = users.get(SAVED_PREFIX + name);
+      return [name, saved === undefined ? rules : [...rules.filter(isLoginRule), ...withoutLogin(saved)]];
+    }),
+  );
+}
+
+export function hasReadFence({ users, login }: SourceServer): boolean {
+  return users?.has(SAVED_PREFIX + login) === true;
+}
+
+/** Must have succeeded before {@link restrictUsers}. */
+export function saveUsers(server: SourceServer): Words[] {
+  return applicationUsers(server).flatMap(([name, rules]) =>
+    server.users?.has(SAVED_PREFIX + name) === true ? [] : [saveUser(server, name, rules)],
+  );
+}
+
+export function restrictUsers(server: SourceServer): Words[] {
+  return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
+}
+
+/** Must have succeeded before {@link deleteSavedUsers}. */
+export function restoreUsers(server: SourceServer): Words[] {
+  return applicationUsers(server)
+    .filter(([name]) => server.users?.has(SAVED_PREFIX + name))
+    .map(([name, rules]) => {
+      const { root, selectors } = partsOf(rules);
+      const channels = root.some(isChannelRule) ? ['resetchannels', ...root.filter(isChannelRule)] : [];
+      return setUser(name, [...channels, ...root.filter(isCommandRule), ...replacing(selectors)]);
+    });
+}
+
+export function deleteSavedUsers({ users }: SourceServer): Words[] {
+  const names = [...(users?.keys() ?? [])].filter((name) => name.startsWith(SAVED_PREFIX));
+  return names.length === 0 ? [] : [['ACL', 'DELUSER', ...names]];
+}
+
+/** Needed if this step has another user or password than the one that has set the fence. */
+export function enableSavedLogin({ users, login }: SourceServer): Words[] {
+  const [wanted, found] = [login, SAVED_PREFIX + login].map((name) => users?.get(name)?.filter(isLoginRule));
+  if (wanted === undefined || found === undefined || wanted.join() === found.join()) return [];
+  return [setUser(SAVED_PREFIX + login, ['resetpass', ...wanted])];
+}
+
+/** Replaces a user, and keeps the fence if the server has one. @param rules null deletes the user */
+export function replaceUser(server: SourceServer, name: string, rules: Words | null): Words[] {
+  if (rules === null) return [['ACL', 'DELUSER', name, SAVED_PREFIX + name]];
+  if (!hasReadFence(server)) return [setUser(name, ['reset', ...rules])];
+  return [
+    saveUser(server, name, rules),
+    setUser(name, ['reset', ...rules, ...restrictions(server, name, rules)]),
+  ];
+}
+
+export function isChannelRule(rule: string): boolean {
+  return rule.startsWith('&') || rule === 'resetchannels' || rule === 'allchannels';
+}
+
+function applicationUsers({ users, isServed }: SourceServer): [string, Words][] {
+  return [...unfencedUsers(users ?? new Map())].filter(
+    ([name]) => !isServed || !name.startsWith(OWN_USER_PREFIX),
+  );
+}
+
+function saveUser({ login }: SourceServer, name: string, rules: Words): Words {
+  return setUser(SAVED_PREFIX + name, ['reset', ...(name === login ? rules : withoutLogin(rules))]);
+}
+
+function restrictions({ info, isServed }: SourceServer, name: string, rules: Words): Words {
+  // Before Redis 7.0 a script may write although replicas are missing.
+  const denied = ['-@read', ...(isOldRedis(info) ? ['-eval', '-evalsha'] : [])];
+  const restrict = (granted: Words): Words => {
+    const kept = granted.includes('&*')
+      ? SYSTEM_CHANNELS
+      : granted.filter((rule) => SYSTEM_CHANNEL.test(rule));
+    return [...(granted.some(isChannelRule) ? ['resetchannels', ...kept] : []), ...denied];
+  };
+  const { root, selectors } = partsOf(rules);
+  // The members insist on these for their backups.
+  const needed =
+    isServed && name === 'default' && info.get('cluster_enabled') === '1' ? ['+dump', '+pexpiretime'] : [];
+  return [...restrict(root), ...needed, ...replacing(selectors.map((each) => [...each, ...restrict(each)]))];
+}
+
+/** ACL LIST has the selectors last, each in parentheses. */
+function partsOf(rules: Words): { root: Words; selectors: Words[] } {
+  const [root, ...selectors] = rules.join(' ').split(' (');
+  return { root: root.split(' '), selectors: selectors.map((text) => text.slice(0, -1).split(' ')) };
+}
+
+function replacing(selectors: readonly Words[]): Words {
+  return selectors.length === 0
+    ? []
+    : ['clearselectors', ...selectors.map((rules) => `(${rules.join(' ')})`)];
+}
+
+function setUser(name: string, rules: Words): Words {
+  return ['ACL', 'SETUSER', name, ...rules];
+}
+
+function withoutLogin(rules: Words): Words {
+  return rules.filter((rule) => !isLoginRule(rule));
+}
+
+function isLoginRule(rule: string): boolean {
+  return rule === 'on' || rule === 'off' || isPasswordRule(rule);
+}
+
+function isCommandRule(rule: string): boolean {
+  return rule.startsWith('+') || rule.startsWith('-');
+}

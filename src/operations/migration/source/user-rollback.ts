@@ -1,0 +1,123 @@
+/** Gives the source the changes that the target's users have had since the cutover, so that a rollback revives no revoked login. */
+import * as v from 'valibot';
+import { parseJson } from '../../../base/platform/json-shapes.js';
+import { quoteBytes } from '../../../base/resp/ascii.js';
+import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { partsOf } from '../../../instance/administration/changes.js';
+import type { Words } from '../../backup/taking/servers.js';
+import type { MigrationContext } from '../context.js';
+import { refuse, unavailable } from '../errors.js';
+import { copiedSubjects } from '../target/access-copy.js';
+import type { TargetState } from '../target/state.js';
+import { describeProblems, type Inventory, type SourceServer } from './inventory.js';
+import { releaseOf } from './old-redis.js';
+import { isChannelRule, parseUsers, replaceUser, unfencedUsers, type Users } from './read-fence.js';
+import { isRefusal, sendToEach } from './server-calls.js';
+
+const digestsShape = v.array(v.strictTuple([v.string(), v.string()]));
+const DIGEST_LENGTH = 16;
+
+/** Without rules the user is deleted. */
+type Change = readonly [name: string, rules: Words | null];
+
+export class UserRollback {
+  /** @param touched the users that the target has, or may have, changed, added or deleted since the cutover */
+  private constructor(
+    private readonly context: MigrationContext,
+    private readonly servers: readonly SourceServer[],
+    private readonly ofTarget: Users,
+    private readonly touched: readonly string[],
+  ) {}
+
+  /** The value of the record's field `users`. */
+  static async digests(context: MigrationContext, state: TargetState): Promise<string> {
+    const users = [...(await usersOfTarget(context, state))];
+    return JSON.stringify(users.map(([name, rules]) => [name, digestOf(context, rules)]));
+  }
+
+  /** Refuses changes that this step cannot make. Changes nothing. */
+  static async plan(
+    context: MigrationContext,
+    state: TargetState,
+    { servers }: Inventory,
+  ): Promise<UserRollback> {
+    const ofTarget = await usersOfTarget(context, state);
+    const recorded = parseJson(state.first.users ?? '', digestsShape);
+    const digests = new Map(recorded);
+    const touched =
+      recorded === null
+        ? copiedSubjects(state.first).flatMap((subject) => {
+            const { kind, name } = partsOf(subject);
+            return kind === 'user' ? name : [];
+          })
+        : [...new Set([...digests.keys(), ...ofTarget.keys()])].filter((name) => {
+            const rules = ofTarget.get(name);
+            return rules === undefined || digests.get(name) !== digestOf(context, rules);
+          });
+    const plan = new UserRollback(context, servers, ofTarget, touched);
+    const copied = copiedSubjects(state.first).map((subject) => partsOf(subject).name);
+    for (const server of servers) {
+      const hidden = server.users === null ? touched.find((name) => copied.includes(name)) : undefined;
+      if (hidden !== undefined)
+        refuse(
+          `The user ${quoteBytes(hidden)} may have changed in the target, and ${server.name} refuses ACL LIST. Allow the ACL commands, and run the rollback again.`,
+        );
+      if (plan.changesAt(server).some(([name]) => name === server.login))
+        refuse(
+          `The target has changed or deleted the user ${quoteBytes(server.login)}, and a rollback cannot do that to its own login. Give another user of the source in --source-user.`,
+        );
+    }
+    return plan;
+  }
+
+  /** The target's users that the source will not have. */
+  get missing(): string[] {
+    const [{ users }] = this.servers;
+    return [...this.ofTarget.keys()].filter(
+      (name) => users === null || !(users.has(name) || this.touched.includes(name)),
+    );
+  }
+
+  async apply(): Promise<void> {
+    const { source, onEvent } = this.context;
+    const names = new Set(this.servers.flatMap((server) => this.changesAt(server).map(([name]) => name)));
+    for (const name of names) {
+      const failures = await sendToEach(source.servers, this.servers, (server) =>
+        this.changesAt(server).flatMap(([each, rules]) =>
+          each === name ? replaceUser(server, name, rules) : [],
+        ),
+      );
+      const text = `The user ${quoteBytes(name)} has changed in the target, and cannot be changed at ${describeProblems(failures)}.`;
+      if (failures.some(isRefusal))
+        refuse(`${text} Allow that, or delete the user on both sides, and run the rollback again.`);
+      if (failures.length > 0) unavailable(text);
+      const outcome = this.ofTarget.has(name) ? 'has the rules that it has' : 'is deleted, as it is';
+      onEvent({ event: 'notice', text: `The source's user ${quoteBytes(name)} ${outcome} in the target.` });
+    }
+  }
+
+  private changesAt({ users, info }: SourceServer): Change[] {
+    if (users === null) return [];
+    const present = unfencedUsers(users);
+    // Redis 6.0 has no rules for channels or payloads.
+    const isKept = (rule: string): boolean =>
+      !rule.endsWith('sanitize-payload') && !(releaseOf(info) < 6.2 && isChannelRule(rule));
+    const describe = (rules: Words | undefined): string | undefined =>
+      rules?.filter((rule) => isKept(rule) && rule !== 'resetchannels').join(' ');
+    return this.touched
+      .filter((name) => describe(this.ofTarget.get(name)) !== describe(present.get(name)))
+      .map((name) => [name, this.ofTarget.get(name)?.filter(isKept) ?? null]);
+  }
+}
+
+/** Without those that are never copied. */
+async function usersOfTarget({ target }: MigrationContext, { shards }: TargetState): Promise<Users> {
+  const users = parseUsers((await target.servers.call(shards.masters[0].address, ['ACL', 'LIST'])).flat());
+  return new Map(
+    [...unfencedUsers(users)].filter(([name]) => name !== 'default' && !name.startsWith(OWN_USER_PREFIX)),
+  );
+}
+
+function digestOf({ platform }: MigrationContext, rules: Words): string {
+  return platform.hash.sha256Hex(rules.join(' ')).slice(0, DIGEST_LENGTH);
+}

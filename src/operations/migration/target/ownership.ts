@@ -1,0 +1,78 @@
+/** The record travels with the data, so a clone of the target has it too. The record names the target that it belongs to. */
+import * as v from 'valibot';
+import { parseJson } from '../../../base/platform/json-shapes.js';
+import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
+import { MIGRATION_COMMAND, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
+import { compareDatasets, isSameGroup, type Comparison } from '../../../replication/dataset/comparison.js';
+import { labelShape, type DatasetIdentity } from '../../../replication/dataset/identity.js';
+import { identityInInfo, labelInInfo } from '../../../replication/dataset/info-fields.js';
+import { answersOf } from '../../backup/taking/masters.js';
+import { hasLink, readServer } from '../../backup/taking/server-state.js';
+import type { Shards, Side } from '../side.js';
+import type { TargetState } from './state.js';
+
+const ownerShape = v.object({
+  label: v.nullable(labelShape),
+  /** Those of the first shard, beginning with its master. */
+  servers: v.array(v.object({ host: v.string(), port: v.number() })),
+});
+
+/** The field that makes these servers the target. */
+export function ownerField({ masters: [{ address, replicas, info }] }: Shards): MigrationRecord {
+  return { target: JSON.stringify({ label: labelInInfo(info), servers: [address, ...replicas] }) };
+}
+
+/** A sentence if the servers only have a copy of the target's data, and otherwise null. */
+export async function describeClone(target: Side, state: TargetState): Promise<string | null> {
+  const { phase, source } = state.first;
+  if (phase === undefined) return null;
+  const { present, recorded, servers } = identitiesIn(state);
+  const clone = `${target.name} is a clone of the target of the migration from ${source}, and not that target`;
+  // A record without a label is older than any `separate` that has given one.
+  const isSame =
+    isSameGroup(present, recorded) ?? (present.label?.branch.cause === 'separate' ? false : null);
+  if (isSame !== null) return isSame ? null : `${clone}.`;
+  const original = await findOriginal(target, state, servers);
+  return original === undefined ? null : `${clone}, which still runs at ${formatAddress(original)}.`;
+}
+
+/** Null unless a restore has replaced the target's data since the record was bound to it. */
+export function restoreSinceCutover(state: TargetState): Comparison | null {
+  const { present, recorded } = identitiesIn(state);
+  if (present.label === null) return null;
+  const comparison = compareDatasets(present, recorded);
+  return comparison.relation === 'contains' ? null : comparison;
+}
+
+/** Both have the present position, because data that have the record have all that came before it. */
+function identitiesIn({ first, shards: { masters } }: TargetState): {
+  present: DatasetIdentity;
+  recorded: DatasetIdentity;
+  servers: readonly HostAndPort[];
+} {
+  const { label, shards } = identityInInfo(masters[0].info);
+  const positions = shards.map((shard) => ({ ...shard, writesEnd: shard.histories.at(0) ?? null }));
+  const owner = parseJson(first.target ?? '', ownerShape);
+  return {
+    present: { label, shards: positions },
+    recorded: { label: owner?.label ?? null, shards: positions },
+    servers: owner?.servers ?? [],
+  };
+}
+
+/** Without labels, only an original that still runs tells a clone from a target that has failed over or moved. */
+async function findOriginal(
+  { servers }: Side,
+  { first, shards: { masters } }: TargetState,
+  recorded: readonly HostAndPort[],
+): Promise<HostAndPort | undefined> {
+  if (recorded.length === 0 || sameAddress(recorded[0], masters[0].address)) return undefined;
+  const originals = recorded.map(async (address) => {
+    const server = await readServer(servers, address);
+    if (!(server.isMaster || hasLink(server)) || masters.some(({ replid }) => replid === server.replid))
+      return [];
+    const [json] = await servers.pipeline(address, [[MIGRATION_COMMAND, 'STATE']]);
+    return parseRecord(String(json))?.id === first.id ? [address] : [];
+  });
+  return (await answersOf(originals)).flat().at(0);
+}
