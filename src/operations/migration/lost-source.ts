@@ -58,7 +58,7 @@ export async function prepareWithoutSource(
   if (records !== state.records)
     onEvent({
       event: 'notice',
-      text: 'The new full copy is not complete, so the target returns to the former one.',
+      text: 'The new full copy is not complete, so the target returns to the former one, without the later writes.',
     });
   const claim = new ImportClaim(context);
   const claimed = await claim.take(state);

@@ -65,6 +65,7 @@ describe('vedette migrate from a managed service', { timeout: 120_000 }, () => {
       expect(await send(target, 'TTL lease')).toBeGreaterThan(8000);
       await sendAll(target, 'SET later 1', 'SWAPDB 37 20');
       await step('rollback', '--writers-stopped', '--yes', '--replace-source').exits();
+      await send(source, 'ACL SETUSER default +@all');
       expect(differences(await dataOf([source]), await dataOf([target]))).toEqual([]);
     },
   );

@@ -20,6 +20,7 @@ test('a group becomes sharded with its users, and goes back', { timeout: 300_000
   await step('cutover', '--verify').exits();
   // A proxy would hold the write until its --max-wait.
   await expect(server.incr('counter')).rejects.toThrow('NOREPLICAS');
+  await expect(old.get('counter')).rejects.toThrow('NOPERM');
   const sharded = new Cluster([{ host: shards.hostOf(11), port: shards.port }], {
     redisOptions: { username: 'shop', password: 'word' },
   });

@@ -56,6 +56,8 @@ async function expectSame(found: readonly Member[], wanted: readonly Member[]): 
   expect(differences(await dataOf(found), await dataOf(wanted))).toEqual([]);
 }
 
+const allowReads = (fenced: Member) => send(fenced, 'ACL SETUSER default +@read');
+
 const acceptsWrites = (server: Member): Promise<boolean> =>
   send(server, 'DEL nothing').then(
     () => true,
@@ -94,6 +96,8 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
       await step('cutover', '--verify').exits();
       expect(await follower.exits()).not.toContain('Copied');
       expect(await stopWriting()).toBeGreaterThan(100);
+      await expect(send(source, 'GET {0}counter')).rejects.toThrow('NOPERM');
+      await allowReads(source);
       await expectSame([target], [source]);
       expect(await send(target, 'ACL USERS')).toEqual(['default', 'shop']);
       await replica.restart();
@@ -158,6 +162,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     await step('verify').exits();
     expect(await step('cutover').exits(1)).toContain('--ignore-unreachable');
     await step('cutover', '--ignore-unreachable').exits();
+    await allowReads(await group.master());
     await expectSame([target], [await group.master()]);
     for (const server of group.servers.filter((each) => each !== group.firstMaster))
       expect(await send(server, 'CONFIG GET min-replicas-to-write')).toContain('1000000');
@@ -176,6 +181,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     await follower.kill();
     await step('cutover').exits();
     expect(await stopWriting()).toBeGreaterThan(100);
+    for (const source of sources) await allowReads(source);
     await expectSame(targets, sources);
     await Promise.any(targets.map((target) => send(target, 'SET later 1')));
     await step('rollback', '--yes').exits();
@@ -298,6 +304,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     await step('cutover').exits();
     await sendAll(target, 'HSETEX fields EX 9000 FIELDS 1 a 1', 'RPUSH jobs one');
     expect(await step('rollback', '--yes').exits(1)).toContain('"fields"');
+    await allowReads(source);
     expect([await send(source, 'GET old'), await send(target, 'DEL fields')]).toEqual(['1', 1]);
     await step('rollback', '--yes').exits();
     expect([await popped, await send(source, 'LPOP jobs')]).toEqual([

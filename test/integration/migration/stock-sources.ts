@@ -7,6 +7,7 @@ import { startSentinelTopology } from '../../../src/apps/topologies/sentinel-top
 import { runVedette } from '../../../src/apps/vedette/program.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { cleared, updateCommand, type MigrationRecord } from '../../../src/instance/migration/record.js';
+import { SAVED_PREFIX } from '../../../src/operations/migration/source/read-fence.js';
 import { newPool, PATIENTLY, QUICK_SYNC, stepsBetween } from '../../support/migrations.js';
 import { oracleEngine, type Oracle } from '../../support/oracles.js';
 import { send, sendAll, waitFor } from '../../support/procedures.js';
@@ -137,11 +138,14 @@ export function testStockSource(oracle: Oracle): void {
       expect(await run(0, 'copy --writers-stopped')).toContain('Compared 1 key: no differences');
     });
 
-    test('stops if the source begins to evict during a verification', async () => {
+    test('stops at a name that does not fit, before the source evicts', async () => {
       const { source, run } = await sourceWith('maxmemory-policy allkeys-lru');
-      // Nothing measures names, and the requests that repeat this one exceed the free memory.
       await source.call('EVAL', "redis.call('SET', string.rep('k', 3000000), 1)", '0');
       await leaveLittleRoom(source);
+      expect(await run(1, 'verify')).toMatch(/the name of a key .* Raise maxmemory/);
+      expect(await source.info('evicted_keys', 'stats')).toBe('0');
+      // Without scripts nothing measures names, and the requests that repeat this one exceed the free memory.
+      await send(source, 'ACL SETUSER default -eval_ro');
       expect(await run(1, 'verify')).toMatch(/has evicted 1 key while it was read.* Raise maxmemory/);
     });
 
@@ -158,7 +162,7 @@ export function testStockSource(oracle: Oracle): void {
       expect(await target.info('sync_full', 'stats')).toBe('1');
       await replica.kill();
       await target.restart();
-      await expectSame(source);
+      await run(0, 'verify');
       await send(target, 'DEL string');
       await run(0, 'rollback --yes');
       await expectSame(source);
@@ -202,9 +206,10 @@ export function testStockSource(oracle: Oracle): void {
       for (const name of ['FLUSHALL', 'RESTORE', 'EXEC', 'SADD', 'CONFIG REWRITE'])
         expect(report).toContain(`${name} (`);
       await following();
-      await run(0, 'cutover');
+      await run(0, 'cutover --allow-weak-fence');
       expect(await run(1, 'rollback --yes')).toContain('The source refuses RESTORE');
-      await send(source, 'ACL SETUSER default +@all');
+      for (const user of ['default', `${SAVED_PREFIX}default`])
+        await send(source, `ACL SETUSER ${user} +@all`);
       await target.call(
         'FUNCTION',
         'LOAD',
@@ -234,7 +239,7 @@ export function testStockSource(oracle: Oracle): void {
       await expect.poll(() => send(target, 'DBSIZE'), PATIENTLY).toBe(5);
       await source.kill();
       await source.restart();
-      expect(await follower.exits(1)).toContain('1 key instead of 5');
+      expect(await follower.exits(1)).toContain('lacks writes that only the target has');
       expect(await send(target, 'DBSIZE')).toBe(5);
     });
 

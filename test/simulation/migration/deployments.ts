@@ -135,6 +135,17 @@ export class Deployments {
     );
   }
 
+  /** All values of each key, also those in a retained copy. */
+  valuesAt(names: readonly string[]): Map<string, string[]> {
+    const values = new Map<string, string[]>();
+    for (const name of names)
+      for (const [stored, value] of this.dataAt([name])) {
+        const key = stored.replace(RETAINED_PREFIX, '');
+        values.set(key, [...(values.get(key) ?? []), value]);
+      }
+    return values;
+  }
+
   /** The master of the shard that has a replica, and that replica; null unless it has all writes. */
   pairOf(side: SideName): [master: string, replica: string] | null {
     const pair = this.running(side).filter((name) => side !== this.clusterSide || /1$/.test(name));
@@ -176,8 +187,11 @@ export class Deployments {
     return this.world.member(name).fileText(this.snapshotPath(name));
   }
 
-  replaceSnapshot(name: string, text: string): void {
-    this.world.member(name).host.disk.put(this.snapshotPath(name), text);
+  /** @param text null for none */
+  replaceSnapshot(name: string, text: string | null): void {
+    const { disk } = this.world.member(name).host;
+    if (text === null) disk.removeTree(this.snapshotPath(name));
+    else disk.put(this.snapshotPath(name), text);
   }
 
   /** The files of a server by their relative paths, without its configuration. */

@@ -1,7 +1,8 @@
 /** The rules of a random migration. They read the servers' memory, and know only what the clients and the faults have done. */
 import type { Deployments } from './deployments.js';
 
-export type Rule = 'one-writable-side' | 'complete-copy' | 'true-verification' | 'true-refusal' | 'way-out';
+export type Rule =
+  'one-writable-side' | 'complete-copy' | 'newest-copy' | 'true-verification' | 'true-refusal' | 'way-out';
 
 export class Violation extends Error {
   constructor(
@@ -83,15 +84,16 @@ export class Invariants {
     };
   }
 
-  /** The reason for which an abort keeps the copy must be true. The operator has given it the right source. */
-  checkRefusalOfAbort(message: string): void {
+  /**
+   * The reason for which an abort keeps the copy must be true. The operator has given it the right source.
+   * @param isHistoryBroken the source has restarted or moved slots, so its history may no longer show that it has the copy's writes
+   */
+  checkRefusalOfAbort(message: string, isHistoryBroken: boolean): void {
     const { deployments } = this;
-    const copy = deployments.keysOf('target');
-    const source = deployments.dataAt(deployments.masters('source'));
-    const isTrue = message.includes("The source's keys cannot be checked")
+    const isTrue = message.includes("The source's data cannot be checked")
       ? deployments.running('source').length < deployments.names.source.length ||
         (/\b(ASK|TRYAGAIN) /.test(message) && deployments.hasOpenSlot('source'))
-      : message.includes("of the copy's keys") && missing(copy, source).length > 0;
+      : message.includes('writes that only the target has') && isHistoryBroken;
     if (!isTrue) throw new Violation('true-refusal', message);
   }
 

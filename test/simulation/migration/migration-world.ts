@@ -19,6 +19,8 @@ const FENCING = { areWritersStopped: false, ignoresUnreachable: false };
 
 export const STEPS = {
   follow: (context: MigrationContext) => new MigrationFollower(context).run(new AbortController().signal),
+  replace: (context: MigrationContext) =>
+    new MigrationFollower(context, { replacesCopy: true }).run(new AbortController().signal),
   cutover: (context: MigrationContext, isSourceLost = false) =>
     new Cutover(context, { verifies: false, isSourceLost, ...FENCING }).run(),
   rollback: (context: MigrationContext) => new Rollback(context, FENCING, () => Promise.resolve()).run(),

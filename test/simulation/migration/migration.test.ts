@@ -34,14 +34,17 @@ describe('a migration', { timeout: 120_000 }, () => {
     expect(copiesIn(migration)).toBe(1);
   });
 
-  test('copies again if the source loses writes that the target has', async () => {
+  test('copies again only with consent if a failover of the source loses writes that the target has', async () => {
     const migration = new MigrationWorld('target');
     const { world } = migration;
-    await migration.follow();
+    const follower = await migration.follow();
     world.call('spare', 'REPLICAOF', 'NO', 'ONE');
     world.call('single', 'SET', 'lost', 1);
     await migration.until(() => 'lost' in migration.dataOf('target'));
     world.call('single', 'REPLICAOF', world.hostOf('spare'), 6379);
+    await migration.until(() => follower.hasEnded);
+    await expect(follower.result).rejects.toThrow('lacks writes that only the target has');
+    migration.start(STEPS.replace);
     await migration.until(() => copiesIn(migration) === 2);
     expect(await migration.run(verify)).toMatchObject({ keys: 6, differences: [] });
   });
@@ -50,9 +53,12 @@ describe('a migration', { timeout: 120_000 }, () => {
     const migration = new MigrationWorld('source');
     const { world } = migration;
     world.routed('SET', TAG, 'moved');
-    await migration.follow();
+    const follower = await migration.follow();
     world.open('m1', 'm2');
     world.finish('m1', 'm2');
+    await migration.until(() => follower.hasEnded);
+    await expect(follower.result).rejects.toThrow('slots have left their shard');
+    migration.start(STEPS.replace);
     await migration.until(() => copiesIn(migration) === 2);
     world.call('m3', 'FLUSHALL');
     await migration.until(() => copiesIn(migration) === 3);

@@ -1,6 +1,7 @@
 /**
  * One seed of the random migration: the real steps in random order, with wrong addresses, kills and repeats, while both sides fail
- * over, restart and move slots. At the end the operator must reach a serving side by following the messages.
+ * over, restart, move slots and are cloned. The source also returns older or empty. The operator gives a flag of consent only after
+ * a message has asked for it, and not always. At the end the operator must reach a serving side by following the messages.
  */
 import type { Step } from '../../../src/apps/vedette/migrate/migrate-command.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
@@ -10,6 +11,7 @@ import { updateCommand } from '../../../src/instance/migration/record.js';
 import { PORT } from '../../support/cluster-world.js';
 import { Deployments, LAYOUTS, type Layout, type SideName } from './deployments.js';
 import { Invariants, missing, Violation, type Rule } from './invariants.js';
+import { NewestCopies } from './newest-copies.js';
 import { Operator, type Flags, type RunningStep } from './operator.js';
 
 const ACTIONS = 14;
@@ -17,6 +19,9 @@ const MAX_FINAL_STEPS = 14;
 /** Their slots are spread over three masters. */
 const TAGS = [...'abcdefgh'];
 const HOT_KEY = '{b}hot';
+
+/** `diverged` is a clone from the start of the run that has had more writes than the source. */
+type Return = 'last' | 'old' | 'empty' | 'diverged';
 
 export interface Outcome {
   readonly violation: Rule | null;
@@ -42,13 +47,16 @@ class RandomMigration {
   private readonly random: SeededRandom;
   private readonly deployments: Deployments;
   private readonly invariants: Invariants;
+  private readonly newest: NewestCopies;
   private readonly areWritersStopped: boolean;
   private readonly oldSnapshots = new Map<string, string>();
   /** The keys that a rollback has given to the source, which must survive a crash. */
   private returned: readonly string[] = [];
   private move: { tag: string; from: string; to: string; isAbandoned: boolean } | null = null;
   private keyCount = 0;
+  private writeCount = 0;
   private faultCount = 0;
+  private isHistoryBroken = false;
   private isSourceGone = false;
   /** The source has lost so much that the target's copy must be kept. */
   private isProtected = false;
@@ -60,6 +68,7 @@ class RandomMigration {
     this.areWritersStopped = layout !== 'nat' && this.random.chance(0.2);
     deployments.world.call('other', 'MSET', 'unrelated', 1, '{a}0', 2);
     this.invariants = new Invariants(deployments, this.areWritersStopped);
+    this.newest = new NewestCopies(deployments);
     this.operator = new Operator(
       deployments,
       this.invariants,
@@ -77,7 +86,10 @@ class RandomMigration {
     }
     this.addKeys(80);
     if (random.chance(0.5)) this.save();
-    operator.onTick = () => this.writeHotKey();
+    operator.onTick = () => {
+      this.newest.check();
+      this.writeHotKey();
+    };
     await this.runOrInterrupt(this.start(this.copyStep));
     for (let count = 0; count < ACTIONS && !this.isSourceGone; count++) await this.act();
     operator.killAll();
@@ -103,17 +115,23 @@ class RandomMigration {
       [0.5, step('check')],
       [3, step('cutover', random.chance(0.3) ? { verify: true } : {})],
       [phase === 'importing' ? 1 : 5, step('rollback')],
-      [phase === 'rolled-back' ? 5 : 0.5, () => this.abort(random.chance(0.3))],
+      [
+        phase === 'rolled-back' ? 5 : this.isHistoryBroken ? 2 : 0.5,
+        () => this.abort(random.chance(0.3), 0.5),
+      ],
       [phase === undefined ? 0 : 3, () => this.useWrongAddress()],
       [2, () => this.addKeys(1 + random.integer(6))],
+      [4, () => this.overwriteKeys(1 + random.integer(3))],
+      [phase === 'complete' && this.areWritersStopped ? 4 : 0, () => this.writeToAbandonedSource()],
       [1, () => operator.killAll()],
       [phase === 'importing' ? 1.5 : 0, () => this.outdateCopy()],
-      [phase === 'importing' ? 0.7 : 0, () => this.corruptKey()],
+      [phase === 'importing' ? 0.7 : 0, () => this.newest.suffer(() => this.corruptKey())],
       [0.4, () => this.loseSource()],
       [7, () => this.injectFault()],
     ];
     await this.choose(choices)();
-    if (this.returned.length > 0 && this.move === null && random.chance(0.3)) this.crashSource(false);
+    if (this.returned.length > 0 && this.move === null && random.chance(0.3))
+      this.newest.suffer(() => this.crashSource('last'));
     await operator.pass(random.integer(300));
   }
 
@@ -193,14 +211,19 @@ class RandomMigration {
     const { deployments, operator } = this;
     const other = deployments.addressOf('other');
     const { from, to } = operator.common;
-    const flags = this.pick<Flags>([
-      { from: other },
-      { from: other },
-      { to: other },
-      { to: other },
-      { from: to, to: from },
-      { from: to },
-    ]);
+    const cloneOf = (side: SideName): string =>
+      side === deployments.clusterSide ? other : deployments.clone(deployments.masters(side)[0]);
+    const flags = this.pick<() => Flags>([
+      () => ({ from: other }),
+      () => ({ from: other }),
+      () => ({ to: other }),
+      () => ({ to: other }),
+      () => ({ from: to, to: from }),
+      () => ({ from: to }),
+      () => ({ from: cloneOf('source') }),
+      () => ({ to: cloneOf('target') }),
+      () => ({ to: cloneOf('target') }),
+    ])();
     const step = this.pick<Step>(['rollback', 'rollback', 'cutover', this.copyStep, 'verify']);
     const sourceLost = step === 'cutover' && this.random.chance(0.3) ? { sourceLost: true as const } : {};
     // An empty source would be a proper target.
@@ -208,15 +231,15 @@ class RandomMigration {
     (await operator.finish(operator.start(step, { ...flags, ...sourceLost }))).kill();
   }
 
-  /** An abort tolerates a small loss, so this operator first makes sure that the source has the data. */
-  private async abort(isInterrupted: boolean): Promise<void> {
+  /** @param consentShare how often the operator gives the flag that a refusal asks for */
+  private async abort(isInterrupted: boolean, consentShare: number): Promise<void> {
     const { deployments, operator, invariants } = this;
     operator.killAll();
     await operator.pass(20);
     const { phase, operation } = deployments.record();
+    const { secured, isMigrating } = invariants;
     if (phase === 'rolled-back' || (phase === 'importing' && operation === undefined)) {
-      if (this.hasSourceLost) return;
-      invariants.secured.clear();
+      invariants.secured = new Set();
       [invariants.isMigrating, invariants.isAborting] = [false, true];
     }
     const start = (): RunningStep => operator.start('abort');
@@ -224,11 +247,22 @@ class RandomMigration {
     if (isInterrupted) await operator.pass(this.random.integer(60));
     if (isInterrupted) running.kill();
     const { output } = await operator.finish(running.isAlive || running.status !== null ? running : start());
-    if (output.includes('--discard-copy')) {
-      invariants.checkRefusalOfAbort(output.replaceAll(/\s+/g, ' '));
-      await operator.finish(operator.start('abort', { discardCopy: true }));
+    const message = output.replaceAll(/\s+/g, ' ');
+    if (message.includes('--discard-copy')) {
+      invariants.checkRefusalOfAbort(message, this.isHistoryBroken);
+      if (this.random.chance(consentShare)) {
+        this.giveUpCopy(message);
+        await operator.finish(operator.start('abort', { discardCopy: true }));
+      } else Object.assign(invariants, { secured, isMigrating });
     }
     invariants.isAborting = false;
+  }
+
+  private giveUpCopy(message: string): void {
+    this.newest.accept(message, 'source');
+    this.invariants.keepOnly(this.deployments.keysOf('source'));
+    this.invariants.secured.clear();
+    this.isProtected = false;
   }
 
   // Clients
@@ -241,13 +275,35 @@ class RandomMigration {
   }
 
   private addKeys(count: number): void {
-    const { deployments, servingSide } = this;
+    const { servingSide } = this;
     for (let added = 0; added < count && servingSide !== null; added++) {
       const key = `{${TAGS[this.keyCount % TAGS.length]}}${Math.floor(this.keyCount++ / TAGS.length)}`;
-      const owner = deployments.ownerOf(servingSide, key);
-      if (owner !== undefined && deployments.world.call(owner, 'SET', key, this.keyCount) === 'OK')
-        this.invariants.owed.add(key);
+      if (this.write(servingSide, key)) this.invariants.owed.add(key);
     }
+  }
+
+  /** Leaves the names and the number of the keys as they are. */
+  private overwriteKeys(count: number): void {
+    const { servingSide } = this;
+    const keys = [...this.invariants.owed];
+    for (let done = 0; done < count && servingSide !== null && keys.length > 0; done++)
+      this.write(servingSide, this.pick(keys));
+  }
+
+  /** An application still has the address of a source without a fence. */
+  private writeToAbandonedSource(): void {
+    this.operator.killAll();
+    this.deployments.world.advance(20);
+    if (this.deployments.record().phase === 'complete') this.write('source', `{a}stray${this.writeCount}`);
+  }
+
+  /** Returns whether the write was acknowledged. */
+  private write(side: SideName, key: string): boolean {
+    const { deployments } = this;
+    const [owner, value] = [deployments.ownerOf(side, key), String(++this.writeCount)];
+    const isAcknowledged = owner !== undefined && deployments.world.call(owner, 'SET', key, value) === 'OK';
+    if (isAcknowledged) this.newest.acknowledge(key, value);
+    return isAcknowledged;
   }
 
   private writeHotKey(): void {
@@ -266,16 +322,17 @@ class RandomMigration {
     };
     const isSettled = this.move === null ? 1 : 0;
     this.faultCount++;
-    this.choose<() => void>([
+    const fault = this.choose<() => void>([
       [2 * isSettled, failOver('source')],
       [2, failOver('target')],
       [1, () => this.restartTarget()],
-      [1.5 * isSettled, () => this.crashSource(true)],
-      [(this.returned.length > 0 ? 6 : 1) * isSettled, () => this.crashSource(false)],
+      [3 * isSettled, () => this.crashSource(this.pick(['old', 'old', 'empty', 'diverged'] as const))],
+      [(this.returned.length > 0 ? 6 : 1) * isSettled, () => this.crashSource('last')],
       [1, () => this.save()],
       [clusterSide === 'source' ? 6 : 0, () => (this.move === null ? this.beginMove() : this.finishMove())],
       [clusterSide === 'target' ? 2 : 0, () => this.moveTargetSlot()],
-    ])();
+    ]);
+    this.newest.suffer(fault);
   }
 
   private save(): void {
@@ -290,25 +347,30 @@ class RandomMigration {
     this.deployments.start([name]);
   }
 
-  /** One shard of the source crashes with its replica, and restarts from its last snapshot or from a very old one. */
-  private crashSource(isOld: boolean): void {
+  /** One shard of the source crashes with its replica, and restarts from its last snapshot or with other data. */
+  private crashSource(data: Return): void {
     const { deployments } = this;
     const master = this.pick(deployments.owners('source'));
     this.faultCount++;
     const isPair = (name: string): boolean =>
       deployments.clusterSide !== 'source' || (/1$/.test(name) && /1$/.test(master));
     const names = deployments.running('source').filter((name) => name === master || isPair(name));
-    const held = [...deployments.dataAt([master]).keys()];
-    this.operator.note(`${names.join()} restart from ${isOld ? 'an old' : 'their last'} snapshot`);
+    this.operator.note(`${names.join()} restart with data: ${data}`);
+    this.isHistoryBroken = true;
     for (const name of names) deployments.world.kill(name);
-    if (isOld) for (const name of names) deployments.replaceSnapshot(name, this.oldSnapshots.get(master)!);
-    if (isOld) this.returned = [];
-    this.restartSource(names, held);
+    if (data !== 'last') {
+      for (const name of names)
+        deployments.replaceSnapshot(name, data === 'empty' ? null : this.oldSnapshots.get(master)!);
+      this.returned = [];
+    }
+    deployments.start(names, 1500);
+    if (data === 'diverged')
+      for (const tag of TAGS) deployments.world.call(master, 'SET', `{${tag}}padding`, 'x'.repeat(20_000));
+    this.noteLossOfSource();
   }
 
-  private restartSource(names: readonly string[], held: readonly string[]): void {
+  private noteLossOfSource(): void {
     const { deployments, invariants } = this;
-    deployments.start(names, 1500);
     const source = new Set(deployments.dataAt(deployments.masters('source')).keys());
     const { phase } = deployments.record();
     if (phase === 'rolled-back')
@@ -316,9 +378,7 @@ class RandomMigration {
     this.returned = [];
     if (phase === 'complete' || phase === 'exporting') return;
     const target = deployments.keysOf('target');
-    // The guarantee covers a loss of far more than a tenth. After a smaller one the source stays the authority.
-    const lost = missing(held, source).filter((key) => invariants.secured.has(key));
-    const isProtected = this.hasSourceLost && lost.length > held.length / 2 && lost.length >= 5;
+    const isProtected = missing(invariants.secured, source).length > 0;
     const wasProtected = this.isProtected && phase === 'importing';
     this.isProtected = (isProtected && (phase === 'importing' || phase === 'releasing')) || wasProtected;
     invariants.keepOnly(
@@ -365,6 +425,7 @@ class RandomMigration {
       `half of ${tag} moves from ${from} to ${to}${isAbandoned ? ', and the move is abandoned' : ''}`,
     );
     this.move = { tag, from, to, isAbandoned };
+    this.isHistoryBroken = true;
     this.moveKeys(this.move, 0.5);
     if (isAbandoned)
       for (const name of [from, to])
@@ -424,11 +485,14 @@ class RandomMigration {
     const { deployments, invariants, operator } = this;
     if (invariants.secured.size === 0) return;
     operator.note('the source is gone');
-    for (const name of [
-      ...deployments.names.source,
-      ...(deployments.layout === 'sentinel' ? ['sentinel'] : []),
-    ])
-      deployments.world.kill(name);
+    this.newest.suffer(() => {
+      for (const name of [
+        ...deployments.names.source,
+        ...(deployments.layout === 'sentinel' ? ['sentinel'] : []),
+      ])
+        deployments.world.kill(name);
+    });
+    if (deployments.record().phase === 'importing') this.newest.keepFormerCopy(invariants.secured);
     this.isSourceGone = true;
     this.returned = [];
     this.faultCount++;
@@ -463,13 +527,13 @@ class RandomMigration {
           );
         return;
       }
-      flags = { ...flags, ...(await this.followAdvice(output)) };
+      flags = { ...flags, ...(await this.followAdvice(output, goal)) };
     }
     throw new Violation('way-out', `the messages do not lead to a serving ${goal}`);
   }
 
   /** Does what a message says. Resolves to the flags for the next attempt. */
-  private async followAdvice(output: string, depth = 0): Promise<Flags> {
+  private async followAdvice(output: string, goal: SideName, depth = 0): Promise<Flags> {
     const { deployments, operator, invariants } = this;
     // The check wraps its lines.
     const message = output.replaceAll(/\s+/g, ' ');
@@ -480,20 +544,20 @@ class RandomMigration {
         ...operator.common,
         from: deployments.names.source.map((name) => deployments.addressOf(name)).join(),
       };
-    else if (message.includes('stop the source and use') && invariants.secured.size > 0)
+    else if (message.includes('stop the source and use') && goal === 'target' && invariants.secured.size > 0)
       await this.loseSource();
     else if (message.includes('add --replace-source')) {
+      this.newest.accept(message, 'target');
       invariants.keepOnly(deployments.keysOf('target'));
       return { replaceSource: true };
     } else if (message.includes('add --replace-copy') || step === 'abort') {
-      invariants.keepOnly(deployments.keysOf('source'));
-      invariants.secured.clear();
-      if (step === 'abort') await this.abort(false);
+      this.giveUpCopy(message);
+      if (step === 'abort') await this.abort(false, 1);
       else await this.finish(this.start('follow', { replaceCopy: true }));
     } else if (step !== undefined) {
       const next = await this.finish(this.start(step));
       if (next.status !== 0 && !next.output.includes('Following') && depth < 2)
-        await this.followAdvice(next.output, depth + 1);
+        await this.followAdvice(next.output, goal, depth + 1);
     }
     return {};
   }

@@ -2,9 +2,11 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
 import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
+import type { MigrationContext } from '../../../src/operations/migration/context.js';
 import { CopyGuard } from '../../../src/operations/migration/copying/copy-guard.js';
 import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
 import { SourceIdentity } from '../../../src/operations/migration/identity.js';
+import { Losses } from '../../../src/operations/migration/losses.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
 import { Side } from '../../../src/operations/migration/side.js';
 import { Census } from '../../../src/operations/migration/source/census.js';
@@ -93,9 +95,59 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'one-writable-side',
   },
   'a source that has restarted from an old snapshot replaces the copy': {
-    apply: () => patch(CopyGuard, 'expectReplaceable', skipped),
+    apply: () => patch(Losses, 'ofTarget', () => () => Promise.resolve(null)),
     layouts: ['servers'],
     rule: 'complete-copy',
+  },
+  'key counts show that the source has the writes of the copy': {
+    apply: () =>
+      patch(
+        Losses,
+        'ofTarget',
+        (original) =>
+          async function (this: Losses, shards) {
+            const { context, state } = this as unknown as { context: MigrationContext; state: TargetState };
+            return (await context.source.keyCount(shards)) >= state.keyCount
+              ? null
+              : await original.call(this, shards);
+          },
+      ),
+    layouts: ['servers'],
+    rule: 'newest-copy',
+  },
+  'a rollback ignores the writes of a source without a fence': {
+    apply: () => patch(Losses, 'ofSource', () => () => Promise.resolve(null)),
+    layouts: ['servers'],
+    rule: 'newest-copy',
+  },
+  'a refusal does not name the loss': {
+    apply: () =>
+      patch(
+        CopyGuard,
+        'expectReplaceable',
+        (original) =>
+          function (this: CopyGuard, state, shards) {
+            return original.call(this, state, shards).catch((error: Error) => {
+              error.message = error.message.replace(/^[^]*(?=add --replace-copy)/, '');
+              throw error;
+            });
+          },
+      ),
+    layouts: ['servers'],
+    rule: 'newest-copy',
+  },
+  'the record does not name its target': {
+    apply: () =>
+      patch(
+        TargetState,
+        'update',
+        (original) =>
+          function (this: TargetState, shard, changes, ...rest) {
+            return original.call(this, shard, { ...changes, target: '' }, ...rest);
+          },
+      ),
+    layouts: ['servers'],
+    rule: 'one-writable-side',
   },
   'a new full copy deletes the former one first': {
     apply: () => patch(CopyGuard, 'keepsFormer', () => () => Promise.resolve(false)),
