@@ -76,7 +76,7 @@ export const PARTS = {
   backups: ['simulation/backups/', ...within('integration/backup', 'drill places providers restore whole')],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
-    ...within('simulation/migration', 'migration datasets fence'),
+    ...within('simulation/migration', 'migration datasets fence served-groups'),
     ...within('integration/migration', 'steps sharding other-sources old-redis managed-services'),
   ],
   // Further cases of `up`, `control`, `compare` and the cluster manager.

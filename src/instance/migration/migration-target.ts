@@ -17,6 +17,8 @@ import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
 import { applyBatch } from './batch.js';
 import {
+  cleared,
+  isVoidIn,
   MIGRATION_COMMAND,
   parseRecord,
   refusesClients,
@@ -51,6 +53,8 @@ export class MigrationTarget implements Gate {
       this.apply(client, Buffer.alloc(0), { restores }),
     );
     server.commands.registerUnlisted(this.commandSpec());
+    // The member tells the dataset's id after the data are loaded.
+    server.cronTasks.push(() => server.isMigrating && this.updateGate());
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
       title: 'Migration',
@@ -100,7 +104,14 @@ export class MigrationTarget implements Gate {
   }
 
   private get state(): MigrationRecord {
-    return { keys: String(this.server.keyspace.size), ...this.record };
+    const { restores } = this.record;
+    const record = this.isVoid ? (restores === undefined ? {} : { restores }) : this.record;
+    return { keys: String(this.server.keyspace.size), ...record };
+  }
+
+  private get isVoid(): boolean {
+    const { administration, config } = this.server;
+    return isVoidIn(this.record, administration?.datasetId ?? null, config.values['cluster-enabled']);
   }
 
   private commandSpec(): CommandSpec {
@@ -213,7 +224,8 @@ export class MigrationTarget implements Gate {
       failure = applyBatch(client, this.applier, batch);
     } finally {
       // Part of a failed batch is applied, so no position describes the data any more.
-      const outcome = failure === null ? changes : { failure };
+      const own = failure === null ? changes : { failure };
+      const outcome = this.isVoid ? { ...cleared(this.record, /^/), ...own } : own;
       this.change(outcome);
       server.keyspace.dirty++;
       server.dispatcher.suppressPropagation();
@@ -231,12 +243,17 @@ export class MigrationTarget implements Gate {
   }
 
   private install(record: MigrationRecord): void {
-    const { server } = this;
     this.record = record;
     this.restores.install(record.restores ?? '');
     this.sweeping = null;
-    if (server.isMigrating === refusesClients(record)) return;
-    server.isMigrating = refusesClients(record);
+    this.updateGate();
+  }
+
+  private updateGate(): void {
+    const { server } = this;
+    const isClosed = refusesClients(this.record) && !this.isVoid;
+    if (server.isMigrating === isClosed) return;
+    server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;
     if (!server.isMigrating) return server.gates.remove(this);
     server.gates.add(this);

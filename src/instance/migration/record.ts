@@ -25,7 +25,7 @@ export type Phase = '' | 'importing' | 'complete' | 'exporting' | 'releasing' | 
  */
 export type RetentionStage = '' | 'saving' | 'saved' | 'restoring' | 'discarding';
 
-/** The server acts on `phase` and `failure`. It only stores, compares and shows the other fields. */
+/** The server acts on `phase` and `failure`, and on those that {@link isVoidIn} reads. It only stores, compares and shows the other fields. */
 export interface MigrationRecord {
   readonly phase?: Phase;
   /** Why the copy lacks a write. */
@@ -45,6 +45,8 @@ export interface MigrationRecord {
   readonly dataset?: string;
   /** As JSON: the label and the addresses of the target, which tell it from its clones. */
   readonly target?: string;
+  /** The dataset id in that label. */
+  readonly owner?: string;
   /** A random id of the one process that may send batches, and the number of its last batch. */
   readonly writer?: string;
   readonly batch?: string;
@@ -93,6 +95,18 @@ export function parseRecord(json: string): MigrationRecord | null {
 
 export function refusesClients({ phase = '' }: MigrationRecord): boolean {
   return phase !== '' && phase !== 'complete';
+}
+
+/**
+ * Whether a server has only inherited the record, in a copy of the target's data that it can serve. A closed shard cannot tell
+ * that, because the other shards may have been at another stage.
+ */
+export function isVoidIn(record: MigrationRecord, datasetId: string | null, isShard: boolean): boolean {
+  const { owner, phase, aborted, retained, scanEnded, streams } = record;
+  if (owner === undefined || datasetId === null || owner === datasetId || aborted !== undefined) return false;
+  if (phase !== 'importing') return !isShard || phase === 'complete';
+  const positionCount = Object.keys(record).filter((name) => name.startsWith('position:')).length;
+  return !isShard && retained === undefined && (scanEnded !== undefined || String(positionCount) === streams);
 }
 
 export function updateCommand(expected: MigrationRecord, changes: MigrationRecord): string[] {

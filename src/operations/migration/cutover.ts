@@ -249,9 +249,9 @@ export class Cutover {
     const fields: MigrationRecord = { unfenced: '1', quiet: '', ...state.owner };
     if (!isClone) return await state.open(fields);
     // The first shard keeps its record until the end, so that the step can be repeated.
-    await state.open();
-    for (const [shard, record] of [...state.records.entries()].toReversed())
-      await state.update(shard, cleared(record));
+    const settled = await TargetState.read(context.target);
+    for (const [shard, record] of [...settled.records.entries()].toReversed())
+      if (record.phase !== undefined) await settled.update(shard, cleared(record));
   }
 
   /** Reads the servers again. Refuses if they cannot get this migration's fence. */

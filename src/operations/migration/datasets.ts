@@ -21,14 +21,15 @@ export async function readDataset(side: Side, { masters }: Shards): Promise<Data
     const { label, shards } = identityInInfo(info, slotsOf(master));
     // A loading server refuses this command.
     await side.servers.call(master.address, ['PING']);
-    return { label, shards: [{ ...shards[0], keyCount: (await side.keysAt(master.address, info)).total }] };
+    const { total } = await side.keysAt(master.address, info);
+    return { label, shards: [{ ...shards[0], keyCount: total, runId: info.get('run_id') }] };
   });
   return joinShards(await Promise.all(identities));
 }
 
 /**
- * For the record: the dataset of a side whose data are being copied. A master without a backlog counts no offsets, but its
- * replication id ends with its process and with the next backlog. So that id shows that it has kept its data.
+ * For the record: the dataset of a side whose data are being copied. A master without a backlog counts no offsets, but no
+ * restart and no replica continues its replication id. So that id shows that it has kept its data.
  */
 export function formatDataset({ label, shards }: DatasetIdentity): string {
   const recorded = shards.map((shard) => ({

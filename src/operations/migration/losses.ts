@@ -58,7 +58,9 @@ export class Losses {
     if (restore !== null) return describeLoss('The target', restore, `data that only ${source.name} has`);
     // The record travels with the data, so they descend from the copy. That contained the source at the cutover.
     if (await this.hasHadNoWriter(inventory)) return null;
-    const comparison = compareDatasets(this.copyIn(state.first, shards) ?? UNKNOWN_DATASET, present);
+    const copy = this.copyIn(state.first, shards) ?? UNKNOWN_DATASET;
+    // The copy has the source's run id, but not the writes of that process since then.
+    const comparison = compareDatasets({ ...copy, shards: copy.shards.map((each) => ({ ...each, runId: undefined })) }, present);
     if (comparison.relation === 'contains' || (await haveSameData(context))) return null;
     return `${source.name} has been without a complete fence, so it may have writes since the cutover that the target lacks.`;
   }

@@ -27,7 +27,7 @@ export async function prepareWithoutSource(
   const { source, target, onEvent } = context;
   const state = await TargetState.read(target);
   const { phase, aborted } = state.first;
-  if (aborted !== undefined || state.records.some((record) => record.phase === undefined))
+  if (aborted !== undefined || (!isClone && state.records.some((record) => record.phase === undefined)))
     refuse('The target has no complete copy. Empty it with `vedette migrate abort`.');
   const records = phase === 'importing' ? fallbackRecords(state) : state.records;
   const seedsOf = ({ topology }: MigrationRecord): readonly HostAndPort[] =>

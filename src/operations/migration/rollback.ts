@@ -30,6 +30,7 @@ import type { Inventory } from './source/inventory.js';
 import { SourceSnapshots } from './source/snapshots.js';
 import { UserRollback } from './source/user-rollback.js';
 import { writeCounters } from './source/write-counters.js';
+import { isSeparated } from './target/ownership.js';
 import { TargetState } from './target/state.js';
 import { verify } from './verify.js';
 import { expectEqual } from './verifying/differences.js';
@@ -112,7 +113,7 @@ export class Rollback {
       return await new SourceIdentity(source, state).expect(shards, inventory);
     // `vedette group take-over` of release 0.5.0 left a fence, but no record.
     expectNoForeignFence(inventory, {});
-    const isPossible = isFenced(inventory.servers[0]) && state.keyCount > 0;
+    const isPossible = isFenced(inventory.servers[0]) && state.keyCount > 0 && !isSeparated(state.shards);
     if (isPossible && this.options.replacesSource === true) return;
     refuse(
       `No migration from ${source.name} to ${target.name} is known. Give --from and --to as for the cutover.` +

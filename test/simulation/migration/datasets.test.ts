@@ -40,9 +40,11 @@ describe('a source that returns', { timeout: 60_000 }, () => {
   });
 
   test('without its history, but with exactly the same data, needs no consent', async () => {
-    const { invariants, call, run } = migration();
+    const { deployments, world, invariants, call, run } = migration();
     await run(null, 'follow');
-    call('s1', 'DEBUG CHANGE-REPL-ID');
+    for (const line of ['DEBUG CHANGE-REPL-ID', 'SAVE']) call('s1', line);
+    for (const name of SOURCE) world.kill(name);
+    deployments.start(['s1'], 500);
     invariants.isAborting = true;
     await run(0, 'abort');
   });

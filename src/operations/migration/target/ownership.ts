@@ -17,9 +17,14 @@ const ownerShape = v.object({
   servers: v.array(v.object({ host: v.string(), port: v.number() })),
 });
 
-/** The field that makes these servers the target. */
-export function ownerField({ masters: [{ address, replicas, info }] }: Shards): MigrationRecord {
-  return { target: JSON.stringify({ label: labelInInfo(info), servers: [address, ...replicas] }) };
+/** The fields that make these servers the target. */
+export function ownerFields({ masters: [{ address, replicas, info }] }: Shards): MigrationRecord {
+  const label = labelInInfo(info);
+  return { owner: label?.id ?? '', target: JSON.stringify({ label, servers: [address, ...replicas] }) };
+}
+
+export function isSeparated({ masters }: Shards): boolean {
+  return labelInInfo(masters[0].info)?.branch.cause === 'separate';
 }
 
 /** A sentence if the servers only have a copy of the target's data, and otherwise null. */
@@ -30,7 +35,7 @@ export async function describeClone(target: Side, state: TargetState): Promise<s
   const clone = `${target.name} is a clone of the target of the migration from ${source}, and not that target`;
   // A record without a label is older than any `separate` that has given one.
   const isSame =
-    isSameGroup(present, recorded) ?? (present.label?.branch.cause === 'separate' ? false : null);
+    isSameGroup(present, recorded) ?? (isSeparated(state.shards) ? false : null);
   if (isSame !== null) return isSame ? null : `${clone}.`;
   const original = await findOriginal(target, state, servers);
   return original === undefined ? null : `${clone}, which still runs at ${formatAddress(original)}.`;

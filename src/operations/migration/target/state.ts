@@ -18,7 +18,7 @@ import type { Position } from '../../backup/format/types.js';
 import { historyUpTo } from '../datasets.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
 import type { Shards, Side } from '../side.js';
-import { ownerField } from './ownership.js';
+import { ownerFields } from './ownership.js';
 import { parsePosition, type StreamPosition } from './positions.js';
 
 /** The value of `scanned` until a verification has found no difference. */
@@ -163,7 +163,7 @@ export class TargetState {
 
   /** Binds the record to the present servers. */
   get owner(): MigrationRecord {
-    return ownerField(this.shards);
+    return ownerFields(this.shards);
   }
 
   /** Lets clients write. @param fields further changes of the record */
