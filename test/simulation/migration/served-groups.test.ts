@@ -1,6 +1,6 @@
 /** Migrations between groups of `vedette serve`, whose datasets have labels. */
 import { expect, test } from 'vitest';
-import { copyFolder } from '../../simulator/serve/damage.js';
+import { copyFolder } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 import { runVedetteIn } from '../../support/virtual-commands.js';
