@@ -17,7 +17,13 @@ import {
 } from './source/fence.js';
 import { describeProblems, isMaster, type Inventory, type SourceServer } from './source/inventory.js';
 import { isOldRedis } from './source/old-redis.js';
-import { deleteSavedUsers, restoreUsers, restrictUsers, saveUsers } from './source/read-fence.js';
+import {
+  deleteSavedUsers,
+  hasReadFence,
+  restoreUsers,
+  restrictUsers,
+  saveUsers,
+} from './source/read-fence.js';
 import { isRefusal, sendToEach, type ServerProblem } from './source/server-calls.js';
 import { TargetState } from './target/state.js';
 
@@ -200,7 +206,9 @@ export async function unfence(
   }
   source.readAs(undefined);
   // An interrupted attempt may have removed the fence without saving that.
-  const changed = servers.filter((server) => isFenced(server) || server.name in former);
+  const changed = servers.filter(
+    (server) => isFenced(server) || hasReadFence(server) || server.name in former,
+  );
   const unsaved = await sendToEach(source.servers, changed, (server) =>
     saveCommands(server).filter(([name]) => name !== 'CONFIG' || server.info.get('config_file') !== ''),
   );
@@ -212,7 +220,7 @@ function warnOfFence(
   name: string,
   former: FormerSettings,
 ): void {
-  const text = `${name} may still have the fence in its configuration, and users that the rollback has changed. Check that its min-replicas-to-write is ${former[name]?.[0] ?? 0}, and its ACL LIST.`;
+  const text = `${name} may still have the fence in its configuration. Check that its min-replicas-to-write is ${former[name]?.[0] ?? 0}, and that its users are those of the other servers.`;
   onEvent({ event: 'warning', text });
 }
 

@@ -60,7 +60,10 @@ export class Losses {
     if (await this.hasHadNoWriter(inventory)) return null;
     const copy = this.copyIn(state.first, shards) ?? UNKNOWN_DATASET;
     // The copy has the source's run id, but not the writes of that process since then.
-    const comparison = compareDatasets({ ...copy, shards: copy.shards.map((each) => ({ ...each, runId: undefined })) }, present);
+    const comparison = compareDatasets(
+      { ...copy, shards: copy.shards.map((each) => ({ ...each, runId: undefined })) },
+      present,
+    );
     if (comparison.relation === 'contains' || (await haveSameData(context))) return null;
     return `${source.name} has been without a complete fence, so it may have writes since the cutover that the target lacks.`;
   }

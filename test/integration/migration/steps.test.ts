@@ -120,6 +120,27 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     },
   );
 
+  test.each(ORACLES)(
+    'keeps the users of %s fenced in its ACL file, and restores them exactly',
+    async (oracle) => {
+      const path = join(newPool().directory, 'users.acl');
+      const shop = 'user shop on >word ~shop:* &news +@read -keys +publish (%R~other:* +get)';
+      writeFileSync(path, `user default on nopass ~* &* +@all\n${shop}\nuser gone on >word ~* +@all\n`);
+      const { source, target, step } = await pair(oracleEngine(oracle), [`aclfile ${path}`]);
+      const users = (await send(source, 'ACL LIST')) as string[];
+      await send(source, 'SET shop:1 1');
+      await step('follow').prints('Following');
+      expect(await step('cutover').exits()).not.toContain('Warning');
+      await source.restart();
+      for (const line of ['GET shop:1', 'GET other:1', 'PUBLISH news 1'])
+        expect(await send(source, `ACL DRYRUN shop ${line}`)).not.toBe('OK');
+      await send(target, 'ACL DELUSER gone');
+      await step('rollback', '--yes').exits();
+      await source.restart();
+      expect(await send(source, 'ACL LIST')).toEqual(users.filter((line) => !line.startsWith('user gone')));
+    },
+  );
+
   test('keeps the last copy of a source that restarts empty, and can open it', async () => {
     needs('redis8');
     const { source, target, step } = await pair(oracleEngine('redis8'));

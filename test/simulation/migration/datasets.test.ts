@@ -63,6 +63,16 @@ describe('a source that returns', { timeout: 60_000 }, () => {
     expect(await run(1, 'abort')).toContain('--discard-copy');
   });
 
+  test('older after a copy by SCAN is noticed, although it has no backlog that counts offsets', async () => {
+    const { deployments, world, call, run, addServer } = migration();
+    const flags = { from: addServer('single'), writersStopped: true } as const;
+    for (const line of ['SET a old', 'SAVE', 'SET a new']) call('single', line);
+    await run(0, 'copy', flags);
+    world.kill('single');
+    deployments.start(['single']);
+    expect(await run(1, 'abort', flags)).toContain('writes that only the target has');
+  });
+
   test('older after a rollback keeps an abort from deleting the target', async () => {
     const { deployments, world, call, run } = migration();
     call('s1', 'SAVE');

@@ -38,7 +38,11 @@ test('a fenced group refuses reads at every member until the rollback', { timeou
   world.kill('a');
   world.start('a');
   world.advance(8000);
-  expect(THREE.members.map((host) => call(world, host, 'GET', 'key'))).toEqual(['NOPERM', 'NOPERM', 'NOPERM']);
+  expect(THREE.members.map((host) => call(world, host, 'GET', 'key'))).toEqual([
+    'NOPERM',
+    'NOPERM',
+    'NOPERM',
+  ]);
   call(world, 't', 'INCR', 'key');
   call(world, 't', 'ACL', 'DELUSER', 'shop');
   await run(world, 0, 'rollback --yes');

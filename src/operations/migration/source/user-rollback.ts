@@ -3,12 +3,14 @@ import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { ReplyError } from '../../../client/reply.js';
 import { partsOf } from '../../../instance/administration/changes.js';
 import type { Words } from '../../backup/taking/servers.js';
 import type { MigrationContext } from '../context.js';
 import { refuse, unavailable } from '../errors.js';
 import { copiedSubjects } from '../target/access-copy.js';
 import type { TargetState } from '../target/state.js';
+import { saveCommands } from './fence.js';
 import { describeProblems, type Inventory, type SourceServer } from './inventory.js';
 import { releaseOf } from './old-redis.js';
 import { isChannelRule, parseUsers, replaceUser, unfencedUsers, type Users } from './read-fence.js';
@@ -31,8 +33,10 @@ export class UserRollback {
 
   /** The value of the record's field `users`. */
   static async digests(context: MigrationContext, state: TargetState): Promise<string> {
-    const users = [...(await usersOfTarget(context, state))];
-    return JSON.stringify(users.map(([name, rules]) => [name, digestOf(context, rules)]));
+    const users = await usersOfTarget(context, state);
+    return users === null
+      ? ''
+      : JSON.stringify([...users].map(([name, rules]) => [name, digestOf(context, rules)]));
   }
 
   /** Refuses changes that this step cannot make. Changes nothing. */
@@ -41,7 +45,11 @@ export class UserRollback {
     state: TargetState,
     { servers }: Inventory,
   ): Promise<UserRollback> {
-    const ofTarget = await usersOfTarget(context, state);
+    const ofTarget =
+      (await usersOfTarget(context, state)) ??
+      refuse(
+        'The target refuses ACL LIST, so the users that it has revoked are unknown. Allow that, and run the rollback again.',
+      );
     const recorded = parseJson(state.first.users ?? '', digestsShape);
     const digests = new Map(recorded);
     const touched =
@@ -94,6 +102,12 @@ export class UserRollback {
       const outcome = this.ofTarget.has(name) ? 'has the rules that it has' : 'is deleted, as it is';
       onEvent({ event: 'notice', text: `The source's user ${quoteBytes(name)} ${outcome} in the target.` });
     }
+    const unsaved = names.size === 0 ? [] : await sendToEach(source.servers, this.servers, saveCommands);
+    if (unsaved.length > 0)
+      onEvent({
+        event: 'warning',
+        text: `${describeProblems(unsaved)} cannot save its users. Make the same changes in its configuration, or a restart undoes them.`,
+      });
   }
 
   private changesAt({ users, info }: SourceServer): Change[] {
@@ -110,9 +124,12 @@ export class UserRollback {
   }
 }
 
-/** Without those that are never copied. */
-async function usersOfTarget({ target }: MigrationContext, { shards }: TargetState): Promise<Users> {
-  const users = parseUsers((await target.servers.call(shards.masters[0].address, ['ACL', 'LIST'])).flat());
+/** Without those that are never copied. Null if the target refuses to list them. */
+async function usersOfTarget({ target }: MigrationContext, { shards }: TargetState): Promise<Users | null> {
+  const [lines] = await target.servers.pipeline(shards.masters[0].address, [['ACL', 'LIST']]);
+  if (lines instanceof ReplyError && lines.code !== 'NOPERM') unavailable(`${target.name}: ${lines.message}`);
+  if (!Array.isArray(lines)) return null;
+  const users = parseUsers(lines);
   return new Map(
     [...unfencedUsers(users)].filter(([name]) => name !== 'default' && !name.startsWith(OWN_USER_PREFIX)),
   );

@@ -34,8 +34,7 @@ export async function describeClone(target: Side, state: TargetState): Promise<s
   const { present, recorded, servers } = identitiesIn(state);
   const clone = `${target.name} is a clone of the target of the migration from ${source}, and not that target`;
   // A record without a label is older than any `separate` that has given one.
-  const isSame =
-    isSameGroup(present, recorded) ?? (isSeparated(state.shards) ? false : null);
+  const isSame = isSameGroup(present, recorded) ?? (isSeparated(state.shards) ? false : null);
   if (isSame !== null) return isSame ? null : `${clone}.`;
   const original = await findOriginal(target, state, servers);
   return original === undefined ? null : `${clone}, which still runs at ${formatAddress(original)}.`;
