@@ -17,7 +17,7 @@ import { otherDatasetNote, mayServe } from './decisions/empty-start.js';
 import { ServedDatasetFile } from './directory/served-dataset-file.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { Contact, Contacts } from './model/contact.js';
-import { datasetIdOf } from './model/dataset.js';
+import { datasetIdOf, isWithheld } from './model/dataset.js';
 import type { ServeError } from './model/errors.js';
 import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
 import { addressOf, type MemberName } from './model/member-list.js';
@@ -255,6 +255,7 @@ export class Front {
       this.members = [
         ...new Set([this.settings, ...sources.map(({ report }) => report)].flatMap(({ list }) => list.names)),
       ];
+    this.rememberDataset(sources.map(({ report }) => report));
     this.followLayouts(sources.map(({ report }) => report));
     if (isNewGroup) this.proxy.findServers();
     this.addresses?.follow(contacts, this.members);
@@ -263,6 +264,19 @@ export class Front {
     this.chooseMembers(sources.filter(({ routing }) => routing.isReliable).map(({ report }) => report.name));
     this.explainWait(contacts);
     for (const subscriber of this.subscribers) subscriber();
+  }
+
+  /** A withheld group has served nothing, and the one that it stands in for may return. @param reports those of the present group */
+  private rememberDataset(reports: readonly Report[]): void {
+    const { keyring, datasetId: former, machine } = this;
+    const report = reports.find(({ group, identity }) => !isWithheld(group, identity));
+    if (keyring === null || report === undefined) return;
+    const id = report.identity?.label.id ?? datasetIdOf(machine.platform.hash, keyring);
+    if (id === former) return;
+    if (former !== null)
+      machine.logOf('member').notice(`Serving dataset ${shortId(id)} in place of ${shortId(former)}.`);
+    this.datasetId = id;
+    this.datasetFile.write(id);
   }
 
   /** The members tell whether the group is sharded, and where its servers are. */
@@ -365,8 +379,11 @@ export class Front {
     const offers = [...contacts.values()].flatMap((contact) => {
       const keyring = this.keyringIn(contact);
       if (keyring === null || contact.kind !== 'answered') return [];
-      const id = keyring.origin === this.keyring?.origin ? this.datasetId : null;
-      return { keyring, report: contact.report, id: id ?? datasetIdOf(this.machine.platform.hash, keyring) };
+      return {
+        keyring,
+        report: contact.report,
+        id: contact.report.identity?.label.id ?? datasetIdOf(this.machine.platform.hash, keyring),
+      };
     });
     const { datasetId: served, settings } = this;
     const accepted = offers.filter(
@@ -391,13 +408,6 @@ export class Front {
     if (!isNew || this.proxy.isReady) return false;
     if (this.keyring !== null) this.replaceProxy();
     this.keyring = keyring;
-    const id = datasetIdOf(this.machine.platform.hash, keyring);
-    if (this.datasetId !== null && id !== this.datasetId)
-      this.machine
-        .logOf('member')
-        .notice(`Serving dataset ${shortId(id)} in place of ${shortId(this.datasetId)}.`);
-    this.datasetId = id;
-    this.datasetFile.write(id);
     this.proxy.explainWait(NO_MASTER);
     return true;
   }

@@ -10,6 +10,7 @@ import type { Platform } from '../../base/platform/platform.js';
 import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { textIn, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
+import { RETRY_MS } from '../times.js';
 
 const KNOWN_FILE = 'known-files.txt';
 const PRIVATE = 0o600;
@@ -18,7 +19,7 @@ const HEAD_BYTES = 4096;
 
 interface Head {
   readonly version: string | null;
-  /** Undefined while it is being read, and empty if that has failed. */
+  /** Undefined while it is being read, and empty for a while if that has failed. */
   text?: string;
 }
 
@@ -70,6 +71,7 @@ export class ForeignFiles {
     const head: Head = { version };
     const finish = (text: string): void => {
       head.text = text;
+      if (text === '') this.platform.timers.after(RETRY_MS, () => this.heads.delete(path));
       this.onChange();
     };
     this.heads.set(path, head);

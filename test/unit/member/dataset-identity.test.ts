@@ -177,6 +177,29 @@ describe('an empty group', () => {
     expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   });
 
+  test('is not remembered by a new sidecar while it is withheld', () => {
+    const world = formed();
+    call(world, 'a', 'INCR', 'n');
+    stop(world, ...THREE.members);
+    const mounts = THREE.members.map((host) => diskOf(world, host).snapshot());
+    world.startFront('app', THREE);
+    bootWithoutVolumes(world, { ...THREE, backupSign: { kind: 'backup', text: 'It has keys.' } });
+    expect(attempt(world, 'app', 'GET', 'n')).toBe('WITHHELD');
+    stop(world, ...THREE.members);
+    for (const mount of mounts) mount();
+    expect(call(formed(THREE, world), 'app', 'INCR', 'n')).toBe(2);
+  });
+
+  test('gets no command from a running sidecar, even if clients need no password', () => {
+    const options = { members: ['a'], isOpenToClients: true };
+    const world = formed(options);
+    world.startFront('app', options);
+    const ask = connect(world, 'app', 6379, 5000);
+    expect(ask('INCR', 'n')).toBe(1);
+    bootWithoutVolumes(world, options);
+    expect(ask('INCR', 'n')).toBe(NO_REPLY);
+  });
+
   test('replaces an ephemeral one without a question', () => {
     const { world } = afterLostVolumes({ ...THREE, isEphemeral: true });
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
