@@ -33,7 +33,8 @@ export class OpenWays {
     const hosts = order.map((number) => members.hostOf(number));
     const names = hosts.map((host) => `${host} ${WAYS['three addresses'].host}\n`).join('');
     await run('mount', '--bind', ways.#write('hosts', `127.0.0.1 localhost\n${names}`), '/etc/hosts');
-    ways.#start(process.execPath, members.program, 'serve', '--proxy-only', '--members', hosts.join());
+    const flags = ['--proxy-only', '--members', hosts.join(), '--dir', join(members.directory, 'sidecar')];
+    ways.#start(process.execPath, members.program, 'serve', ...flags);
     ways.#start('haproxy', '-db', '-n', '200', '-f', ways.#write('haproxy.cfg', haproxyText(hosts)));
     for (const number of order) {
       const path = ways.#write(`keepalived${number}`, sampleOf('keepalived.conf'));

@@ -5,6 +5,7 @@ import type { Sign } from '../../../src/member/model/dataset.js';
 import { compareDatasets } from '../../../src/replication/dataset/comparison.js';
 import type { DatasetIdentity } from '../../../src/replication/dataset/identity.js';
 import { identityInInfo } from '../../../src/replication/dataset/info-fields.js';
+import { readFiles, writeFiles } from '../../simulator/serve/damage.js';
 import { copyFolder } from '../../simulator/serve/mistakes.js';
 import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, NO_REPLY, THREE, untilReady } from '../../support/served-calls.js';
@@ -294,4 +295,21 @@ test('a member whose volume was rolled back does not stand in for the last copy 
   expect(world.masters).toEqual([]);
   start(world, master);
   expect(call(world, victim, 'GET', 'key')).toBe('acknowledged');
+});
+
+test('a single member does not start with a shorter AOF, even if its files look like a restored copy', () => {
+  const world = formed(ONE);
+  const disk = diskOf(world, 'a');
+  const log = `${DIRECTORY}/appendonlydir/appendonly.aof`;
+  world.advance(2500);
+  const older = readFiles(world, 'a', /\.incr\.aof$/);
+  call(world, 'a', 'SET', 'key', 'acknowledged');
+  world.advance(2500);
+  world.kill('a');
+  const watermark = disk.text(`${log}.watermark`)!;
+  disk.unlink(`${log}.watermark`);
+  writeFiles(world, 'a', new Map([...older, [`${log}.watermark`, watermark]]));
+  world.start('a');
+  world.advance(3000);
+  expect(world.notesOf('a').join()).toMatch(/lost synced writes.*vedette-check-aof --fix/);
 });
