@@ -67,6 +67,12 @@ export function productOf({ processes }: Machine, engine: Engine): Promise<Produ
   });
 }
 
+/** Whether a product is this one, in at least this version. */
+export function isAtLeast(product: Product | undefined, name: string, major: number, minor: number): boolean {
+  const [ownMajor = 0, ownMinor = 0] = product?.version.split('.').map(Number) ?? [];
+  return product?.name === name && (ownMajor > major || (ownMajor === major && ownMinor >= minor));
+}
+
 /** Valkey 7.2 prints `Server v=7.2.5` without a name. */
 function parseProduct(versionText: string): Product {
   const [, name = 'Valkey', version] = /^(?:(\S+) )?server v=(\S+)/im.exec(versionText) ?? [];

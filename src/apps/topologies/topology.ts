@@ -13,6 +13,7 @@ import type { Platform } from '../../base/platform/platform.js';
 import { LabError } from './errors.js';
 import { MEMBER_NETWORK, RELAY_HOST, type FaultNetwork } from './fault-network.js';
 import type { Access } from './imported/access.js';
+import { withBlockingLines, type Sources } from './imported/blocking-lines.js';
 import { valueOf } from './kept-configuration.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
@@ -33,6 +34,8 @@ export interface TopologySettings {
   readonly password?: string;
   /** The logins of members whose lines come from the user's files. It replaces `password`. */
   readonly access?: Access;
+  /** The lines of those files. A failed start names the ones that caused it. */
+  readonly sources?: Sources;
   /**
    * Each master acknowledges a write only when enough replicas have it too, so that no failover loses it. All servers must be
    * Vedette's. A topology that an earlier run left keeps its mode if this is absent.
@@ -166,7 +169,9 @@ export abstract class Topology {
       if (taken.length > 0) throw portsInUse(taken);
     }
     await this.openRelays();
-    await this.bringUpInTime();
+    await this.bringUpInTime().catch(async (error: unknown) => {
+      throw await withBlockingLines(error, this.common.sources, this.members);
+    });
   }
 
   /**

@@ -488,6 +488,8 @@ export interface Processes {
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** The CPU quota of this process's container or service, in cores; Infinity without one. */
   cpuQuotaCores?(): number;
+  /** The cores of the machine, and its load average of the last minute, which is 0 on Windows. */
+  machineLoad?(): { readonly cores: number; readonly loadAverage: number };
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly executablePath: string;
   /** Name, release and processor: `Linux 6.1.0 x86_64`. */

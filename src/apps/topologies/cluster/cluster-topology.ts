@@ -12,6 +12,7 @@ import { guardSetting } from '../guards.js';
 import type { KeptCluster } from '../kept-members.js';
 import { Member } from '../member.js';
 import type { Engine } from '../programs.js';
+import { isAtLeast, productOf } from '../stock-programs.js';
 import {
   linesOf,
   repeatEngine,
@@ -48,6 +49,7 @@ export const BUS_PORT_DISTANCE = 10_000;
 const NODE_TIMEOUT_MS = 1000;
 const NODE_TIMEOUT = 'cluster-node-timeout';
 const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes', 'cluster-election-delay': 'fast' };
+const BUS_PROTECTION = 'cluster-bus-port-protected-mode';
 const REDIS_NODE_TIMEOUT_MS = 15_000;
 /**
  * The timeout while a cluster with TLS comes up. All nodes then connect at once. If their handshakes took longer than the
@@ -60,13 +62,24 @@ export async function startClusterTopology(
   platform: Platform,
   options: ClusterTopologySettings = {},
 ): Promise<ClusterTopology> {
+  const protectingBus = await enginesProtectingBus(platform, enginesOf(options));
   return startTopology(
     platform,
     options,
     options.firstPort === undefined && options.kept === undefined,
     (findPorts) => choosePorts(platform, options, findPorts),
-    (ports) => new ClusterTopology(platform, options, ports),
+    (ports) => new ClusterTopology(platform, options, ports, protectingBus),
   );
+}
+
+/**
+ * Redis 8.12, whose release candidates call themselves 8.11, refuses a cluster bus without TLS unless its protection is switched
+ * off. Older servers refuse that line.
+ */
+async function enginesProtectingBus(platform: Platform, engines: readonly Engine[]): Promise<Engine[]> {
+  const stock = [...new Set(engines)].filter((engine) => engine !== 'vedette');
+  const products = await Promise.all(stock.map((engine) => productOf(platform, engine)));
+  return stock.filter((_, index) => isAtLeast(products[index], 'Redis', 8, 11));
 }
 
 export class ClusterTopology extends Topology {
@@ -82,6 +95,7 @@ export class ClusterTopology extends Topology {
     platform: Platform,
     private readonly options: ClusterTopologySettings,
     ports: readonly number[],
+    private readonly protectingBus: readonly Engine[],
   ) {
     super(platform, options);
     this.nodeTimeoutMs = options.nodeTimeoutMs ?? NODE_TIMEOUT_MS;
@@ -201,6 +215,7 @@ export class ClusterTopology extends Topology {
     const groupSize = smallestGroupOf(this.options);
     const ownLines = kept?.nodes[index]!.lines ?? linesOf(serverDirectives, index);
     const guards = guardSetting(this.options, engine, ownLines);
+    const bus = { [BUS_PROTECTION]: this.tls === null && this.protectingBus.includes(engine) ? 'no' : null };
     const configuration =
       kept === undefined
         ? serverConfiguration({
@@ -214,6 +229,7 @@ export class ClusterTopology extends Topology {
               ...durableDirectives(isDurable, groupSize),
               ...linesWith(fast),
               ...linesWith(guards),
+              ...linesWith(bus),
               ...ownLines,
             ],
           })
@@ -223,6 +239,7 @@ export class ClusterTopology extends Topology {
             appendonly: 'yes',
             ...fast,
             ...guards,
+            ...bus,
             ...(nodeTimeoutMs === undefined ? {} : { 'cluster-node-timeout': String(nodeTimeoutMs) }),
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(groupSize)) } : {}),
           });

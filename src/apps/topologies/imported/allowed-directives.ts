@@ -61,5 +61,7 @@ export const ALLOWED_SENTINEL_SETTINGS: readonly string[] = ['sentinel-user', 's
 
 /** Whether a topology cannot be started and observed if `rename-command` takes this command away. */
 export function isNeededCommand(name: string): boolean {
-  return /^(auth|client|cluster|command|hello|info|ping|psubscribe|role|sentinel|subscribe)$/i.test(name);
+  return /^(auth|client|cluster|command|hello|info|ping|psubscribe|psync|replconf|role|sentinel|subscribe)$/i.test(
+    name,
+  );
 }

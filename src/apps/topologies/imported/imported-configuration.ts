@@ -15,6 +15,7 @@ import {
   type Access,
   type Words,
 } from './access.js';
+import type { Sources } from './blocking-lines.js';
 import { filterLines, type FilteredFile } from './filtered-file.js';
 import { badLine, readSourceFile, type SourceFile, type SourceLine } from './source-lines.js';
 
@@ -42,6 +43,7 @@ export interface ImportedConfiguration {
   /** Null unless the server's file is that of a cluster node. */
   readonly nodeTimeoutMs: number | null;
   readonly access: Access;
+  readonly sources: Sources;
   /** The same for files with the same settings. */
   readonly digest: string;
   /** Sentences about all that differs from the files. They have no values, which may be secret. */
@@ -100,11 +102,16 @@ export function importConfiguration(
       control: { username: CONTROL_USER, password },
       passwords: { server: defaultPassword(serverLines), sentinel: defaultPassword(sentinel.kept) },
     },
+    sources: {
+      server: serverFile.lines,
+      sentinel: sentinelFile.lines.filter((line) => !isMonitor(line) || line.words[2] === monitor?.name),
+    },
     digest: hash.sha256Hex(JSON.stringify([server.kept, sentinel.kept, master])),
     notes: [
       ...notesOn(config, serverFile, server),
       ...notesOn(sentinelConfig, sentinelFile, sentinel),
       ...(monitor?.notes ?? []),
+      ...serverFile.lines.flatMap(overruledBlocker),
       ...(sentinelConfig !== undefined && renamesConfig(server.kept) && !renamesConfig(sentinel.kept)
         ? [
             `${config} renames CONFIG, and ${sentinelConfig} does not. Redis's sentinels cannot fail over then, although Vedette's can.`,
@@ -125,9 +132,24 @@ export function textOfLines(lines: readonly Words[]): string[] {
   return lines.map((words) => words.map(asWord).join(' '));
 }
 
+/** A note on a line that the members do not get, and that would keep them from replicating or failing over. */
+function overruledBlocker({ words: [name, value = ''], place }: SourceLine): string[] {
+  if (name === 'rename-command' && /^(psync|replconf)$/i.test(value))
+    return [
+      `${place} renames ${value.toUpperCase()}, so a server with this file could have no replicas. Here it does.`,
+    ];
+  if (/^(replica|slave)-priority$/.test(name) && value === '0')
+    return [
+      `${place} has ${name} 0, so sentinels would never promote a server with this file. Here they do.`,
+    ];
+  return [];
+}
+
+function isMonitor({ words }: SourceLine): boolean {
+  return words[0] === 'sentinel' && toLowerAscii(words[1] ?? '') === 'monitor';
+}
+
 function monitorIn({ lines }: SourceFile, path: string, wanted: string | undefined) {
-  const isMonitor = ({ words }: SourceLine): boolean =>
-    words[0] === 'sentinel' && toLowerAscii(words[1] ?? '') === 'monitor';
   const monitors = lines.filter(isMonitor);
   const line = monitors.find(({ words }) => wanted === undefined || words[2] === bytesFromText(wanted));
   if (line === undefined) {

@@ -9,10 +9,11 @@ const USUAL_SENTINELS = 3;
 export function importedServerSettings(
   imported: ImportedConfiguration | null,
   ownDirectives: readonly string[],
-): Pick<ClusterTopologySettings, 'access' | 'serverDirectives'> {
+): Pick<ClusterTopologySettings, 'access' | 'sources' | 'serverDirectives'> {
   if (imported === null) return { serverDirectives: ownDirectives };
   return {
     access: imported.access,
+    sources: imported.sources,
     serverDirectives: [...textOfLines(imported.serverLines), ...ownDirectives],
   };
 }

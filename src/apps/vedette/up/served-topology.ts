@@ -26,7 +26,7 @@ const SHOWN_LOG_LINES = 5;
 
 export interface ServedSettings extends Pick<
   TopologySettings,
-  'directory' | 'startTimeoutMs' | 'network' | 'access'
+  'directory' | 'startTimeoutMs' | 'network' | 'access' | 'sources'
 > {
   /** The first member's port for clients. The proxy has the one below. */
   readonly port: number;

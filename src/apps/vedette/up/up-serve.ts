@@ -39,7 +39,7 @@ const SHARD_PORT_STEP = 20;
 /** The part of the user's file that members accept. They manage replication, persistence and the default user themselves. */
 export function servedConfiguration(
   imported: ImportedConfiguration | null,
-): Pick<ServedSettings, 'access' | 'directives'> & { readonly notes: readonly string[] } {
+): Pick<ServedSettings, 'access' | 'sources' | 'directives'> & { readonly notes: readonly string[] } {
   if (imported === null) return { notes: [] };
   const isManaged = ([name, user]: Words): boolean =>
     name in RESERVED_DIRECTIVES ||
@@ -52,6 +52,7 @@ export function servedConfiguration(
   const note = `Left out, because the members manage them: ${[...new Set(managed)].join(', ')}.`;
   return {
     access: { control: { password }, passwords: { server: password, sentinel: password } },
+    sources: imported.sources,
     directives: textOfLines(imported.serverLines.filter((words) => !isManaged(words))),
     notes: [...imported.notes, ...(managed.length === 0 ? [] : [note])],
   };
@@ -61,7 +62,7 @@ export async function demonstrateServe(
   platform: Platform,
   settings: Omit<ServedSettings, 'port'>,
   { port, mayMove }: { readonly port: number; readonly mayMove: boolean },
-  relays: Relays,
+  relays: Pick<Relays, 'newNetwork'>,
 ): Promise<Demonstration> {
   const { shardCount, directory } = settings;
   if (port === 0 && directory !== undefined)

@@ -6,7 +6,7 @@ import {
   type StdioOptions,
 } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { machine, release, type } from 'node:os';
+import { availableParallelism, loadavg, machine, release, type } from 'node:os';
 import type { Writable } from 'node:stream';
 import type {
   ChildExit,
@@ -91,6 +91,10 @@ export class NodeProcesses implements Processes {
 
   startWatchdog(options: WatchdogOptions): Watchdog {
     return new ThreadWatchdog(options);
+  }
+
+  machineLoad(): { readonly cores: number; readonly loadAverage: number } {
+    return { cores: availableParallelism(), loadAverage: loadavg()[0] };
   }
 
   cpuQuotaCores(): number {
