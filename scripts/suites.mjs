@@ -83,7 +83,7 @@ export const PARTS = {
   tools: within(
     'integration',
     'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
-    'control-topologies compare-programs',
+    'control-topologies compare-programs compare-remedies blocking-lines',
   ),
   // The commands of the manual, as written.
   guides: [

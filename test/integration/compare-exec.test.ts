@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { needs } from '../support/programs.js';
-import { compareProgram, OWN_PROGRAM } from './compare-program.js';
+import { CLI, compareProgram, OWN_PROGRAM } from './compare-program.js';
 
 needs('posix', 'loopback-addresses');
+
+/** Counts the keys of the shard that has the program's list. */
+const COUNT_KEYS = `printf 'LLEN app:list\\nDBSIZE\\n' | ${CLI} -c -p $VEDETTE_PORT --user app --pass secret --no-auth-warning | tail -1`;
 
 test(
   'compare --exec counts the writes that a program has lost, and a limit sets the status',
@@ -23,6 +26,7 @@ test(
           '0',
         ],
         ...['--exec', `APP_USER=app APP_PASSWORD=secret ${OWN_PROGRAM}`],
+        ...['--check', `echo $VEDETTE_FAULT: $(${COUNT_KEYS}) key`],
       ],
       {
         'redis.conf': 'cluster-node-timeout 2000\nuser default off\nuser app on >secret ~app:* +@all -setbit',
@@ -37,7 +41,9 @@ test(
       uncheckedWrites: 0,
       errorReplies: { CLUSTERDOWN: expect.any(Number) },
     });
-    expect(errors).toContain(`${writes.lost} lost writes, with --max-lost 0`);
-    expect(output).toMatch(/cluster-node-timeout\s+2000[^]*Not\s+observed/);
+    expect(trial().evidence.lost).toEqual({ unreplicated: writes.lost });
+    expect(trial().check).toEqual({ exitStatus: 0, output: 'split-brain: 1 key\n' });
+    expect(errors).toContain('It fails under Cluster');
+    expect(output).toMatch(/lost by asynchronous replication[^]*durable mode[^]*cluster-node-timeout\s+2000/);
   },
 );

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
 import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
-import { whySkipped } from '../../src/apps/vedette/compare/settings.js';
+import { nameOfColumn } from '../../src/apps/vedette/compare/figures.js';
 import { SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
@@ -35,11 +35,17 @@ async function spoilFirstElection(): Promise<void> {
 }
 
 describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
-  test('shows the cluster of Vedette with the standard and with the fast election', async () => {
+  test('shows all kinds of topologies of Vedette', async () => {
     const { results, said } = await compareOnce('kill', 'vedette');
-    expect(results.columns.map(({ electionDelay }) => electionDelay)).toEqual([null, 'standard', 'fast']);
-    expect(said).toMatch(/Cluster vedette: writes were unavailable for \d+ ms/);
-    expect(said).toMatch(/Fast cluster vedette: writes were unavailable for \d+ ms/);
+    expect(results.columns.map(nameOfColumn)).toEqual([
+      'Sentinel',
+      'Cluster',
+      'fast Cluster',
+      'guarded Sentinel',
+      'guarded Cluster',
+      'vedette serve',
+    ]);
+    expect(said).toMatch(/guarded Cluster +vedette serve/);
     for (const { trials } of results.columns) expect(trials[0]!.promotions).toBeGreaterThan(0);
   });
 
@@ -64,11 +70,8 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
 
   test('says whether cuts that are shorter than the timeout have caused a failover', async () => {
     const { results, said } = await compareOnce('flap', 'stock', '--down-after', '500');
-    for (const { trials, mode } of results.columns) {
-      const verdict =
-        trials[0]!.promotions > 0 ? 'failed over unnecessarily' : '(?:did not fail|tried to fail) over';
-      expect(said).toMatch(new RegExp(`${mode} stock ${verdict}`, 'i'));
-    }
+    const hasFailedOver = results.columns.some(({ trials }) => trials[0]!.promotions > 0);
+    expect(/failed\s+over\s+unnecessarily/.test(said)).toBe(hasFailedOver);
   });
 
   test('ends its processes and reports the complete trials after an interruption', async () => {
@@ -92,7 +95,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     });
     child.kill('SIGINT');
     expect(await status).toBe(130);
-    expect(said.replaceAll('\n', ' ')).toContain('Ended early: 1, 0 of 2 trials.');
+    expect(said.replaceAll('\n', ' ')).toContain('The run ended after 1 of 2 trials.');
     const { columns } = parseResults(readFileSync(file, 'utf8'));
     expect(columns.map(({ trials }) => trials.length)).toEqual([1, 0]);
     // A topology removes its directory after its processes have ended.
@@ -114,18 +117,17 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
         expect.arrayContaining(['promoted', 'rejoined']),
       );
     }
-    expect(said).toContain('Cluster Valkey 9.1.');
-    expect(said).not.toMatch(/Redis 7|did not fail over/);
+    expect(said).toMatch(/Valkey 9\.1\.\d+ Cluster/);
+    expect(said).not.toMatch(/Redis 7|no failover/);
   });
 
   test('waits for a second election of stock sentinels, and gives the reason for a skipped column', async () => {
     needs('redis');
-    expect(whySkipped('sentinel-kill', { mode: 'sentinel' })).toBeNull();
     const [, { results, said }] = await Promise.all([spoilFirstElection(), compareOnce('sentinel-kill')]);
-    expect(said).toContain('cluster stock: skipped, a cluster has no sentinels');
+    expect(said).toContain('Redis Cluster, sentinel-kill: Skipped: a cluster has no sentinels');
     expect(results.columns[1]).toMatchObject({ trials: [], version: null });
     expect(results.columns[0]!.trials[0]!.promotions).toBe(1);
-    expect(said).toMatch(/an\s+election\s+had\s+no\s+winner/);
+    expect(said).toContain('The servers took too long');
   });
 });
 

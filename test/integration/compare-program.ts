@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
+import type { Scorecard } from '../../src/apps/vedette/compare/verdict/scorecard.js';
 import { runProgram, VEDETTE } from '../support/controlled-topology.js';
 import { ROOT } from '../support/documentation.js';
 
@@ -32,6 +33,7 @@ process.on('SIGTERM', () => (isStopped = true));
 })();
 `;
 
+export const CLI = join(ROOT, 'bin', 'vedette-cli');
 export const OWN_PROGRAM = `exec "${process.execPath}" program.cjs`;
 
 /** @param files further files in the working directory */
@@ -50,6 +52,7 @@ export async function compareProgram(args: readonly string[], files: Readonly<Re
   return {
     ...(await runProgram(VEDETTE, words, env, directory)),
     trial: () => parseResults(read('results.json')).columns[0].trials[0],
+    cells: () => (JSON.parse(read('results.json')) as { scorecard: Scorecard }).scorecard.cells,
     own: () => JSON.parse(read('own.json')) as { lost: number; members: string; url: string },
   };
 }

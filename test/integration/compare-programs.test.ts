@@ -1,18 +1,18 @@
 /** `vedette compare --exec` with further topologies, faults and programs. */
 import { expect, test } from 'vitest';
 import { needs } from '../support/programs.js';
-import { compareProgram, OWN_PROGRAM } from './compare-program.js';
+import { CLI, compareProgram, OWN_PROGRAM } from './compare-program.js';
 
 needs('posix', 'loopback-addresses');
 
 const LONG = { timeout: 300_000 };
-const CLI = `${import.meta.dirname}/../../bin/vedette-cli`;
 
 test.each([
   ['--topology sentinel --fault restart --down-after 3s --hold 1s', true],
   ['--topology sentinel --fault kill --engine redis', false],
   ['--topology proxy --fault pause', false],
   ['--topology cluster-proxy --fault partition-master', false],
+  ['--topology serve --fault partition-master', false],
 ])('with %s it counts the same lost writes as the program', LONG, async (flags, mustLose) => {
   if (flags.includes('redis')) needs('redis');
   const words = flags.split(' ');
@@ -20,6 +20,8 @@ test.each([
     ...words,
     '--max-pause',
     '60s',
+    '--max-lost',
+    '100000',
     '--exec',
     OWN_PROGRAM,
   ]);
@@ -38,8 +40,8 @@ test('a program that dies of the failover fails the comparison, and its output i
     command,
   ]);
   expect([status, trial().windowMs, trial().program?.exitStatus]).toEqual([2, null, 9]);
-  expect(errors).toContain('the program exited with status 9');
-  expect(output).toMatch(/last output of the program[^]*the end/);
+  expect(errors).toContain('It fails under Sentinel');
+  expect(output).toMatch(/exited with status 9[^]*last output[^]*the end/);
 });
 
 test.each([
@@ -49,3 +51,41 @@ test.each([
   const { status, errors } = await compareProgram(['--topology', 'sentinel', '--exec', command]);
   expect([status, errors]).toEqual([1, expect.stringMatching(message)]);
 });
+
+test(
+  'a topology that the program does not support is tried once, and the others are reported',
+  LONG,
+  async () => {
+    const { status, errors, cells } = await compareProgram([
+      ...['--topology', 'cluster,guarded-sentinel', '--fault', 'kill,manual', '--max-pause', '60s'],
+      ...[
+        '--exec',
+        `test $VEDETTE_TOPOLOGY = sentinel && ${OWN_PROGRAM}`,
+        '--check',
+        'test $VEDETTE_FAULT = kill',
+      ],
+    ]);
+    expect(status).toBe(1);
+    expect(errors.match(/trial 1: Cluster/g)).toHaveLength(1);
+    expect(cells().map(({ status, findings }) => findings[0]?.cause ?? status)).toEqual([
+      'unmeasured',
+      'pass',
+      'unmeasured',
+      'check',
+    ]);
+  },
+);
+
+test(
+  'a power failure drops the writes that were not synced, or is refused with the reason',
+  LONG,
+  async () => {
+    const { status, errors, trial, own } = await compareProgram(
+      ['--topology', 'sentinel', '--fault', 'power', '--config', 'redis.conf', '--exec', OWN_PROGRAM],
+      { 'redis.conf': 'appendonly yes\nappendfsync no' },
+    );
+    if (status === 1) return expect(errors).toMatch(/does not apply.*only on a loop device/);
+    expect(own().lost).toBeGreaterThan(0);
+    expect(trial().evidence.lost).toEqual({ power: own().lost });
+  },
+);

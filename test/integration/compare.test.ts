@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ELECTION_DELAYS } from '../../src/apps/vedette/compare/settings.js';
-import { startSubject } from '../../src/apps/vedette/compare/subject.js';
+import { startSubject } from '../../src/apps/vedette/compare/trial/subject.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { exampleResults } from '../support/comparison.js';
 import { needs } from '../support/programs.js';
@@ -16,10 +16,10 @@ import { compareOnce, directory, inDirectory, platform, SHOWN, TRIALS_LIMIT_MS }
 const run = promisify(execFile);
 
 describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
-  test('prints the expected times for a killed master and measures each phase', async () => {
+  test('measures each phase after the kill of a master, and prints the scorecard', async () => {
     const { results, said } = await compareOnce('kill');
-    expect(said).toContain('sentinel stock: the configuration implies');
-    expect(said).toMatch(/Cluster stock: writes were unavailable for \d+ ms/);
+    expect(said).toMatch(/Redis Sentinel +Redis Cluster\nkill +(pass|FAIL) +(pass|FAIL)/);
+    expect(said).toMatch(/expected +\d+ to \d+/);
     expect(results.columns.map(({ mode }) => mode)).toEqual(['sentinel', 'cluster']);
     for (const { trials, version } of results.columns) {
       const [trial] = trials as [(typeof trials)[number]];
@@ -48,12 +48,11 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     async (electionDelay) => {
       const engine = { name: 'vedette', engine: 'vedette' } as const;
       const column = { mode: 'cluster', engine, durability: null, electionDelay } as const;
-      const { topology } = await startSubject(
-        platform,
-        column,
-        { downAfterMs: 5000, hasTls: false },
-        undefined,
-      );
+      const { topology } = await startSubject(platform, column, {
+        downAfterMs: 5000,
+        overridesTimeouts: true,
+        hasTls: false,
+      });
       onTestFinished(() => topology.close());
       for (const node of topology.members) {
         expect(await node.call('CONFIG', 'GET', 'cluster-election-delay')).toContain(electionDelay);
@@ -68,6 +67,8 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     [['--election-delay', 'fast', '--engine', 'stock'], /no fast election/],
     [['--election-delay', 'standard,fast', '--durable'], /Choose standard or fast/],
     [['--fast', '--engine', 'stock'], /no down-when-refused/],
+    [['--topology', 'serve', '--engine', 'stock'], /no topology serve/],
+    [['--topology', 'cluster', '--fault', 'sentinel-kill'], /does not apply.*has no sentinels/],
     [['--clients', '1'], /at least 2/],
     [['--from', '/nonexistent.json'], /no file/],
     [['--out', '/nonexistent/report.html'], /cannot be written/],
@@ -100,7 +101,7 @@ document.body.append(Object.assign(document.createElement('output'), { textConte
 
 describe('the report in a browser', () => {
   needs('chromium');
-  test('shows three charts, the summary and the figures without errors', async () => {
+  test('shows the scorecard, the causes, the charts and the figures without errors', async () => {
     const redraw = inDirectory(SHOWN.find(([flag]) => flag === '--from')!);
     const [, resultsFile, , reportFile] = redraw as [string, string, string, string];
     writeFileSync(resultsFile, JSON.stringify(exampleResults()));
@@ -131,11 +132,11 @@ describe('the report in a browser', () => {
       charts: { id: string; colors: number }[];
     };
     expect(wrong).toEqual([]);
-    expect(charts.map(({ id }) => id)).toEqual(['timeline', 'throughput', 'latency']);
-    expect(stdout).toContain('<p class="figure">1110 ms</p>');
+    expect(charts.map(({ id }) => id)).toEqual(['timeline-kill', 'throughput-kill']);
+    expect(stdout).toContain('<b>FAIL</b> lost');
     // An empty canvas has a single color.
     for (const { colors } of charts) expect(colors).toBeGreaterThan(10);
     expect(stdout).toContain('<th scope="row">… lost</th><td>3</td><td>3</td>');
-    expect(stdout).toContain('Sentinel vedette lost 3 of 580 acknowledged writes.');
+    expect(stdout).toMatch(/class="scorecard"[^]*3 writes were lost[^]*<canvas/);
   });
 });

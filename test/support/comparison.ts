@@ -1,14 +1,15 @@
 /** Observations of invented trials, for tests of the analysis and the reports. */
 import { signOfMessage, stepOf } from '../../src/operations/monitoring/live/signs.js';
-import type { Observation } from '../../src/apps/vedette/compare/observation.js';
-import type { Operation } from '../../src/apps/vedette/compare/operations.js';
+import type { Observation } from '../../src/apps/vedette/compare/trial/observation.js';
+import type { Operation } from '../../src/apps/vedette/compare/trial/operations.js';
 import {
   SCHEMA,
   type ColumnResults,
   type CompareResults,
+  type ProgramResult,
   type TrialResult,
 } from '../../src/apps/vedette/compare/results.js';
-import { analyse } from '../../src/apps/vedette/compare/analysis.js';
+import { analyse } from '../../src/apps/vedette/compare/verdict/analysis.js';
 import { budgetOf } from '../../src/apps/vedette/compare/budget.js';
 import type { Durability, ElectionDelay, Fault, Mode } from '../../src/apps/vedette/compare/settings.js';
 
@@ -16,7 +17,7 @@ export const OLD = '127.0.0.1:7000';
 export const NEW = '127.0.0.1:7001';
 /** The time of the fault. An operation is due every 10 ms from 0 on. */
 export const FAULT_MS = 1000;
-const END_MS = 4000;
+export const END_MS = 4000;
 
 /** Writes of two clients. They fail from the fault until `recoveredMs`, and then go to the new master. */
 export function writesAround(recoveredMs: number): Operation[] {
@@ -26,6 +27,7 @@ export function writesAround(recoveredMs: number): Operation[] {
     return {
       kind: 'write',
       number,
+      shard: 0,
       client: number % 2,
       dueMs,
       endMs: dueMs + 1,
@@ -64,22 +66,36 @@ export function observationOf(mode: Mode, changes: Partial<Observation> = {}): O
     at(1721, 'node-4', 'election-started', 'epoch 7'),
     at(1725, 'node-4', 'promoted'),
   ];
+  const events = changes.events ?? (mode === 'sentinel' ? sentinelEvents : clusterEvents);
   return {
     mode,
+    fault: 'kill',
     operations: writesAround(mode === 'sentinel' ? 2100 : 2740),
     lostWrites: [],
-    vanishedWrites: [],
-    isAffected: () => true,
-    isMeasured: () => true,
+    repeats: { count: 0 },
+    unchecked: {},
+    unanswered: [],
+    blockingLines: [],
     stallMs: 12,
-    events: mode === 'sentinel' ? sentinelEvents : clusterEvents,
-    faulted: { address: OLD },
+    events,
+    faulted: { address: OLD, shard: 0 },
     faultMs: FAULT_MS,
+    failoverMs: events.find(({ event }) => event === 'promoted')?.atMs ?? null,
     repairMs: FAULT_MS + 2000,
+    restoredMs: null,
     rejoinedMs: FAULT_MS + 2500,
-    writesPerSecond: null,
+    endMs: END_MS,
     ...changes,
   };
+}
+
+/** The part of an observation that tells of the user's program. */
+export function programOf(
+  result: Partial<ProgramResult> = {},
+  lookUpsMs: readonly number[] = [],
+): Observation['program'] {
+  const usual = { exitStatus: null, hasExitedEarly: false, errorReplies: {}, uncheckedWrites: 0 };
+  return { result: { ...usual, ...result }, lookUpsMs, usesProxy: false };
 }
 
 export function columnOf(
@@ -90,6 +106,7 @@ export function columnOf(
   electionDelay: ElectionDelay | null = mode === 'cluster' ? 'standard' : null,
 ): ColumnResults {
   return {
+    fault,
     mode,
     engine: 'vedette',
     durability,
@@ -105,11 +122,25 @@ export function columnOf(
   };
 }
 
-export function resultsOf(columns: readonly ColumnResults[], fault: Fault = 'kill'): CompareResults {
+export function resultsOf(
+  columns: readonly ColumnResults[],
+  settings: Partial<CompareResults['settings']> = {},
+): CompareResults {
+  const faults = [...new Set(columns.map(({ fault }) => fault))];
+  const trials = Math.max(...columns.map((column) => column.trials.length));
   return {
     schema: SCHEMA,
     startedAt: '2026-11-23T03:00:00.000Z',
-    settings: { fault, trials: 2, downAfterMs: 1000, rate: 100, clients: 2, tls: false },
+    settings: {
+      fault: faults[0],
+      faults,
+      trials,
+      downAfterMs: 1000,
+      rate: 100,
+      clients: 2,
+      tls: false,
+      ...settings,
+    },
     environment: { vedette: '0.1.0', operatingSystem: 'Linux' },
     columns,
   };
@@ -121,25 +152,5 @@ export function exampleResults(): CompareResults {
     (['sentinel', 'cluster'] as const).map((mode) =>
       columnOf(mode, [analyse(observationOf(mode)), analyse(observationOf(mode, { lostWrites: [5, 6, 7] }))]),
     ),
-  );
-}
-
-/** A comparison of both modes, in which only the plain one loses writes and has stale reads. */
-export function durabilityResults(): CompareResults {
-  return resultsOf(
-    (['sentinel', 'cluster'] as const).flatMap((mode) => [
-      columnOf(
-        mode,
-        [
-          analyse(
-            observationOf(mode, { lostWrites: [5, 6, 7], vanishedWrites: [8], writesPerSecond: 20_000 }),
-          ),
-          analyse(observationOf(mode, { writesPerSecond: 22_000 })),
-        ],
-        'kill',
-        'plain',
-      ),
-      columnOf(mode, [analyse(observationOf(mode, { writesPerSecond: 14_000 }))], 'kill', 'durable'),
-    ]),
   );
 }

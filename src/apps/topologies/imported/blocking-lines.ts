@@ -47,7 +47,7 @@ export async function findBlockingLines(
 ): Promise<string[]> {
   if (sources === undefined) return [];
   // A member that does not answer has no signs to give.
-  const logs = await Promise.allSettled(running(members).map(denialsOf));
+  const logs = await Promise.allSettled(symptom === 'writes' ? [] : running(members).map(denialsOf));
   const sentinels = members.filter(({ role }) => role === 'sentinel');
   return blockingLines(sources, {
     symptom,
@@ -91,7 +91,7 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
     const line = lastLine(sources.server, name) ?? lastLine(sources.server, name.replace('replica', 'slave'));
     return line !== undefined && isBlocking(toLowerAscii(line.words[1] ?? '')) ? line : undefined;
   };
-  if (symptom !== 'writes') for (const denial of signs.denials) blame(...deniedBy(sources, denial));
+  for (const denial of signs.denials) blame(...deniedBy(sources, denial));
   for (const command of sentinels === null ? [] : SENTINEL_COMMANDS[symptom]) {
     const isTold = sources.sentinel.some(
       ({ words }) => words[1] === 'rename-command' && toLowerAscii(words[3] ?? '') === command,

@@ -3,44 +3,14 @@
  * the programs' own intervals, not from measurements. Pure.
  */
 import { DEFAULT_FAILOVER_TIMEOUT_MS } from '../../topologies/sentinel-topology.js';
-import type { Product } from '../../topologies/stock-programs.js';
+import { isAtLeast } from '../../topologies/stock-programs.js';
 import type { BudgetStep } from './results.js';
-import type { Column, Fault, Mode, NamedEngine } from './settings.js';
+import { needsFailover, type Column, type Fault, type Mode } from './settings.js';
 
-/** The parts of a column that decide how it meets a fault. */
-export type Reaction = Pick<Column, 'durability' | 'variant'> & {
-  readonly engine?: NamedEngine | NamedEngine['name'];
-};
-
-/** Whether the column has `down-when-refused`. */
-export function isEarly({ variant, engine }: Reaction): boolean {
-  return variant !== undefined && (typeof engine === 'object' ? engine.name : engine) !== 'stock';
-}
-
-/** Whether the column suspects the master without waiting for the timeout. */
-export function skipsTimeout(fault: Fault, column: Reaction): boolean {
-  return isEarly(column) && (fault === 'kill' || fault === 'sentinel-kill' || fault === 'restart');
-}
-
-/** Faults after which a new master is expected. */
-export function expectsNewMaster(fault: Fault, column: Reaction): boolean {
-  switch (fault) {
-    case 'kill':
-    case 'pause':
-    case 'partition-master':
-    case 'split-brain':
-    case 'sentinel-kill':
-    case 'manual':
-      return true;
-    // A durable master that lost its data does not lead any more. A plain one goes on, and its replicas become empty too.
-    case 'restart':
-      return column.durability === 'durable' || skipsTimeout(fault, column);
-    case 'partition-client':
-    case 'jitter':
-    case 'flap':
-    case 'replica-kill':
-      return false;
-  }
+/** Whether the column has `down-when-refused`, and the fault lets it suspect the master without waiting for the timeout. */
+function skipsTimeout(fault: Fault, { variant, engine }: Column): boolean {
+  const isEarly = (variant === 'early' || variant === 'proxied') && engine.name === 'vedette';
+  return isEarly && (fault === 'kill' || fault === 'sentinel-kill' || fault === 'restart');
 }
 
 type Span = readonly [fromMs: number, toMs: number, why: string];
@@ -51,9 +21,12 @@ const EARLY_DETECTION: Span = [
   'down-when-refused: two refused connections, confirmed by the replicas',
 ];
 
+/** Empty if no failover is expected, and for `vedette serve`, which has failure detectors of its own. */
 export function budgetOf(column: Column, fault: Fault, downAfterMs: number): BudgetStep[] {
   const { mode, engine } = column;
-  if (!expectsNewMaster(fault, column)) return [];
+  // A durable master that has lost its data does not lead any more.
+  const isReplaced = fault === 'restart' && (column.durability === 'durable' || skipsTimeout(fault, column));
+  if (column.variant === 'served' || !(needsFailover(fault) || isReplaced)) return [];
   const steps =
     mode === 'sentinel' ? sentinelSteps(engine.name, downAfterMs) : clusterSteps(column, downAfterMs);
   const names = ['detection', 'agreement', 'election', 'promotion', 'discovery'] as const;
@@ -98,12 +71,6 @@ function sentinelSteps(engine: 'vedette' | 'stock', downAfterMs: number): readon
   ];
 }
 
-/** Valkey has the election delay of Redis before 9.1. */
-function electsAtOnce(product: Product | undefined): boolean {
-  const [major = 0, minor = 0] = product?.version.split('.').map(Number) ?? [];
-  return product?.name === 'Valkey' && (major > 9 || (major === 9 && minor >= 1));
-}
-
 function valkeyElection(nodeTimeoutMs: number): Span {
   const delayMs = Math.min(Math.floor(nodeTimeoutMs / 30), 500);
   return [
@@ -134,7 +101,8 @@ function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number):
       'node timeout, up to half of it since the last ping, a tick of 100 ms',
     ],
     [0, half, 'suspicions travel with the pings, one every half timeout'],
-    electsAtOnce(engine.product)
+    // Valkey has the election delay of Redis before 9.1.
+    isAtLeast(engine.product, 'Valkey', 9, 1)
       ? valkeyElection(nodeTimeoutMs)
       : [500, 1200, `${delay}; a tick before and after`],
     [0, 50, 'votes, persisted first'],

@@ -10,36 +10,36 @@ import {
   importConfiguration,
   type ConfigurationFiles,
 } from '../../topologies/imported/imported-configuration.js';
-import { addConfigOption, addSentinelConfigOptions, printNotes } from '../configuration-flags.js';
+import { addConfigOption, addSentinelConfigOptions } from '../configuration-flags.js';
 import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
 import { Screen } from '../screen.js';
-import { isGiven } from '../up/kept-options.js';
+import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
+import { commandLineOf } from './command-line.js';
 import { findEngines } from './engines.js';
-import type { Limits } from './limits.js';
+import type { Outputs } from './outputs.js';
 import {
-  columnsOf,
   ELECTION_DELAYS,
+  FAULT_TEXTS,
   FAULTS,
+  STANDARD_FAULTS,
   TOPOLOGIES,
-  whySkipped,
   type CompareSettings,
   type ElectionDelay,
   type Fault,
+  type Limits,
   type NamedEngine,
   type TopologyName,
 } from './settings.js';
 
-export interface CompareFlags extends ConfigurationFiles, Limits {
-  readonly fault: Fault;
-  readonly trials: number;
-  readonly downAfter: number;
+export interface CompareFlags extends ConfigurationFiles, Limits, Outputs {
+  readonly fault?: readonly Fault[];
+  readonly trials?: number;
+  readonly downAfter?: number;
   readonly rate: number;
   readonly clients: number;
   readonly engine: readonly EngineName[];
   readonly electionDelay?: readonly ElectionDelay[];
   readonly stockBin?: readonly string[];
-  readonly out?: string;
-  readonly json?: string;
   readonly from?: string;
   readonly durable?: true;
   readonly fast?: true;
@@ -47,27 +47,15 @@ export interface CompareFlags extends ConfigurationFiles, Limits {
   readonly proxy?: true;
   readonly tls?: true;
   readonly exec?: string;
+  readonly check?: string;
   readonly hold?: number;
   readonly topology?: readonly TopologyName[];
 }
 
-/** A trial of a program takes about half a minute. */
-const PROGRAM_TRIALS = 3;
+const DEFAULT_TRIALS = { builtIn: 10, program: 3, severalFaults: 1 };
+const DEFAULT_DOWN_AFTER_MS = 1000;
 const DEFAULT_HOLD_MS = 15_000;
-
-const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
-  kill: 'the master is killed, and started again after the failover',
-  pause: 'the master is frozen, and resumed after the failover',
-  restart: 'the master is killed and restarted immediately, without data',
-  'partition-master': 'the master and half of the clients are cut off from the rest',
-  'partition-client': 'half of the clients cannot reach the master',
-  'split-brain': 'the master is cut off from the members, not from clients',
-  jitter: 'packets are delayed at random, by less than the timeout',
-  flap: 'the master is cut off repeatedly, for less than the timeout',
-  'replica-kill': 'a replica is killed',
-  'sentinel-kill': 'a sentinel and the master are killed together',
-  manual: 'an operator requests a failover',
-};
+const LIMITS = ['maxPause', 'maxFailed', 'maxLost', 'maxRepeated'] as const;
 
 /** @param onStatus gets the exit status */
 export function addCompareCommand(
@@ -77,40 +65,37 @@ export function addCompareCommand(
   onStatus: (status: number) => void,
 ): void {
   compareOptions(
-    program.command('compare').description('measure the effects of a fault with Sentinel and in a cluster'),
-  ).action(async (flags: CompareFlags, command: Command) => {
+    program.command('compare').description('test which faults a service survives, in each kind of topology'),
+  ).action(async (flags: CompareFlags) => {
     // The module is loaded on demand, because the other commands do not need its libraries.
     const { compare, redraw } = await import('./compare.js');
     const screen = new Screen(terminal, platform, false);
-    const outputs = { reportFile: flags.out, resultsFile: flags.json, limits: flags };
-    if (flags.from !== undefined) return onStatus(redraw(platform, screen, flags.from, outputs));
-    const settings = await completeSettings(platform, screen, flags, command);
-    onStatus(await compare(platform, terminal, screen, settings, outputs));
+    const request = {
+      outputs: flags,
+      limits: Object.fromEntries(
+        LIMITS.flatMap((name) => (flags[name] === undefined ? [] : [[name, flags[name]]])),
+      ),
+      commandLine: commandLineOf(['vedette', ...program.args]),
+      files: [flags.config, flags.sentinelConfig].filter((file) => file !== undefined),
+    };
+    if (flags.from !== undefined) return onStatus(redraw(platform, screen, flags.from, request));
+    onStatus(await compare(platform, terminal, screen, await completeSettings(platform, flags), request));
   });
 }
 
 /** Adds the engines and the user's configuration to {@link settingsOf}. @throws LabError, RangeError */
-async function completeSettings(
-  platform: Platform,
-  screen: Screen,
-  flags: CompareFlags,
-  command: Command,
-): Promise<CompareSettings> {
-  const hasProgram = flags.exec !== undefined;
-  if (hasProgram && !canRelay(platform)) throw new LabError('NOT_SUPPORTED', '--exec needs Linux');
-  const trials = hasProgram && !isGiven(command, 'trials') ? PROGRAM_TRIALS : flags.trials;
-  const settings = { ...settingsOf({ ...flags, trials }), engines: await findEngines(platform, flags) };
-  if (columnsOf(settings).every((column) => whySkipped(flags.fault, column, settings.program) !== null))
-    throw new RangeError(`--fault ${flags.fault} does not apply to these topologies`);
+export async function completeSettings(platform: Platform, flags: CompareFlags): Promise<CompareSettings> {
+  if (flags.exec !== undefined && !canRelay(platform))
+    throw new LabError('NOT_SUPPORTED', '--exec needs Linux');
+  const settings = { ...settingsOf(flags), engines: await findEngines(platform, flags) };
   const imported = importConfiguration(platform, flags);
   if (imported === null) return settings;
   const engines: NamedEngine[] = [];
   for (const engine of settings.engines)
     engines.push({ ...engine, imported: await fittedTo(platform, engine.engine, imported) });
-  printNotes(screen, [...new Set(engines.flatMap((engine) => engine.imported?.notes ?? []))]);
-  if (isGiven(command, 'downAfter')) return { ...settings, engines };
+  if (settings.overridesTimeouts) return { ...settings, engines };
   // A timeout that only one of the files has applies to both kinds, so that they can be compared.
-  const downAfterMs = imported.master?.downAfterMs ?? imported.nodeTimeoutMs ?? flags.downAfter;
+  const downAfterMs = imported.master?.downAfterMs ?? imported.nodeTimeoutMs ?? settings.downAfterMs;
   const nodeTimeoutMs = imported.nodeTimeoutMs ?? downAfterMs;
   return { ...settings, engines, downAfterMs, ...(nodeTimeoutMs === downAfterMs ? {} : { nodeTimeoutMs }) };
 }
@@ -128,21 +113,47 @@ function compareOptions(command: Command): Command {
       'with --exec: how long the fault lasts after the failover while the program cannot write (default: 15s)',
       millisecondsFrom(0),
     )
-    .option('--topology <names>', `only some of ${TOPOLOGIES.join(', ')}`, topologyNames)
+    .addOption(
+      new Option(
+        '--check <command>',
+        'runs after each trial against the surviving data, and must exit with 0',
+      ).conflicts('from'),
+    )
+    .option(
+      '--fault <names>',
+      'one or more of the faults below, or standard (default: standard with --exec and without --topology, otherwise kill)',
+      listOf(faultNames),
+    )
+    .option(
+      '--topology <names>',
+      `one or more of ${TOPOLOGIES.join(', ')} (default: those without a proxy, and serve)`,
+      listOf(topologyNames),
+    )
     .option(
       '--max-pause <time>',
-      'exit with 2 if a trial has a longer time without writes',
+      'a trial fails with a longer time without writes (default: twice the timeout, plus 5s)',
       millisecondsFrom(0),
     )
-    .option('--max-failed <count>', 'exit with 2 if more operations fail in a trial', countFrom(0))
-    .option('--max-lost <count>', 'exit with 2 if a trial loses more acknowledged writes', countFrom(0))
-    .option('--fault <name>', 'one of the faults below', faultName, 'kill')
-    .option('--trials <count>', 'trials of each kind; 3 with --exec', countFrom(1), 10)
+    .option(
+      '--max-failed <count>',
+      'a trial fails with more failed operations (default: no limit)',
+      countFrom(0),
+    )
+    .option(
+      '--max-lost <count>',
+      'a trial fails if it loses more acknowledged writes (default: 0)',
+      countFrom(0),
+    )
+    .option('--max-repeated <count>', 'a trial fails if more writes run twice (default: 0)', countFrom(0))
+    .option(
+      '--trials <count>',
+      'trials for each fault and topology (default: 1 with several faults, 3 with --exec, otherwise 10)',
+      countFrom(1),
+    )
     .option(
       '--down-after <time>',
-      'down-after-milliseconds, and cluster-node-timeout',
+      'down-after-milliseconds, and cluster-node-timeout (default: as in your files, or 1s)',
       millisecondsFrom(1),
-      1000,
     )
     .option('--rate <ops>', 'operations per second, on a fixed schedule', countFrom(1), 500)
     .option('--clients <count>', 'clients that share these operations', countFrom(2), 10)
@@ -154,13 +165,13 @@ function compareOptions(command: Command): Command {
     )
     .option(
       '--election-delay <names>',
-      "the election delay of Vedette's cluster: standard, fast, or standard,fast (default: both; standard with --durable or --exec)",
+      "the election delay of Vedette's cluster: standard, fast, or standard,fast (default: both; standard with --durable, --exec or several faults)",
       electionDelayNames,
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
     .option('--fast', 'also measure Vedette with down-when-refused, as in `vedette up --fast`')
-    .option('--guards', "keep Vedette's data-loss guards on, instead of losing data where Redis does")
-    .option('--proxy', 'also measure clients behind a proxy, and count commands that ran twice')
+    .option('--guards', "keep Vedette's data-loss guards on in all topologies")
+    .option('--proxy', 'also measure clients behind a proxy')
     .option('--tls', 'use TLS for all connections')
     .option(
       '--stock-bin <directory>',
@@ -168,6 +179,8 @@ function compareOptions(command: Command): Command {
       (directory, earlier: readonly string[] = []) => [...earlier, directory],
     )
     .option('--out <file>', 'write the report as a single HTML file')
+    .option('--markdown <file>', "write the report as Markdown, for a CI job's summary")
+    .option('--junit <file>', 'write the scorecard as JUnit XML')
     .option('--json <file>', 'write the results as JSON')
     .option('--from <file>', 'run no trials; report results that --json wrote')
     .addHelpText('after', faultsHelp());
@@ -175,7 +188,9 @@ function compareOptions(command: Command): Command {
 
 function faultsHelp(): string {
   const width = maxOf(FAULTS.map(({ length }) => length));
-  return ['', 'Faults:', ...FAULTS.map((name) => `  ${name.padEnd(width)}  ${FAULT_TEXTS[name]}`)].join('\n');
+  const line = (name: string, text: string): string => `  ${name.padEnd(width)}  ${text}`;
+  const standard = line('standard', STANDARD_FAULTS.join(', '));
+  return ['', 'Faults:', ...FAULTS.map((name) => line(name, FAULT_TEXTS[name])), standard].join('\n');
 }
 
 /** @throws RangeError for options that contradict each other */
@@ -193,30 +208,63 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
   const { exec: command, hold: holdMs = DEFAULT_HOLD_MS, topology, masterName } = flags;
   if (command !== undefined && flags.tls === true)
     throw new RangeError('--exec cannot observe encrypted connections. Leave out --tls');
-  const hasProxy = flags.proxy === true || topology?.some((name) => name.endsWith('proxy')) === true;
+  const faults =
+    flags.fault ?? (command !== undefined && topology === undefined ? STANDARD_FAULTS : ['kill']);
+  const hasSeveral = faults.length > 1;
   return {
-    fault: flags.fault,
-    trials: flags.trials,
-    downAfterMs: flags.downAfter,
+    faults,
+    trials:
+      flags.trials ??
+      DEFAULT_TRIALS[hasSeveral ? 'severalFaults' : command === undefined ? 'builtIn' : 'program'],
+    downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
+    overridesTimeouts: flags.downAfter !== undefined,
     rate: flags.rate,
     clients: flags.clients,
-    electionDelays: electionDelaysOf(flags),
+    electionDelays: electionDelaysOf(flags, hasSeveral),
     comparesDurability,
-    variants: [
-      ...(flags.fast === true ? (['early'] as const) : []),
-      ...(hasProxy ? (['proxied'] as const) : []),
-    ],
+    hasEarlyColumns: flags.fast ?? false,
     hasTls: flags.tls ?? false,
+    topologies: topologiesOf(flags),
+    waitsForRejoin: !hasSeveral,
     ...(flags.guards === true ? { hasGuards: true } : {}),
-    ...(topology === undefined ? {} : { topologies: topology }),
     ...(masterName === undefined ? {} : { masterName }),
     ...(command === undefined ? {} : { program: { command, holdMs } }),
+    ...(flags.check === undefined ? {} : { check: flags.check }),
   };
 }
 
-function electionDelaysOf({ electionDelay, engine, durable, exec }: CompareFlags): readonly ElectionDelay[] {
+function topologiesOf({
+  topology,
+  engine,
+  proxy,
+  durable,
+  guards,
+  tls,
+  downAfter,
+}: CompareFlags): readonly TopologyName[] {
+  const canServe = (downAfter ?? Infinity) >= LEAST_DOWN_AFTER_MS;
+  const own = topology?.find((name) => name === 'serve' || name.startsWith('guarded'));
+  if (own !== undefined && !engine.includes('vedette'))
+    throw new RangeError(`Stock Redis has no topology ${own}. Add vedette to --engine`);
+  if (topology?.includes('serve') === true && !canServe)
+    throw new RangeError(`vedette serve needs a --down-after of at least ${LEAST_DOWN_AFTER_MS}ms`);
+  return (
+    topology ?? [
+      'sentinel',
+      'cluster',
+      ...(proxy ? (['proxy', 'cluster-proxy'] as const) : []),
+      ...(durable || guards ? [] : (['guarded-sentinel', 'guarded-cluster'] as const)),
+      ...(durable || tls || !canServe ? [] : (['serve'] as const)),
+    ]
+  );
+}
+
+function electionDelaysOf(
+  { electionDelay, engine, durable, exec }: CompareFlags,
+  hasSeveralFaults: boolean,
+): readonly ElectionDelay[] {
   if (electionDelay === undefined)
-    return durable === true || exec !== undefined ? ['standard'] : ELECTION_DELAYS;
+    return durable === true || exec !== undefined || hasSeveralFaults ? ['standard'] : ELECTION_DELAYS;
   if (electionDelay.includes('fast') && !engine.includes('vedette')) {
     throw new RangeError('Stock Redis has no fast election. Add vedette to --engine');
   }
@@ -228,10 +276,17 @@ function electionDelaysOf({ electionDelay, engine, durable, exec }: CompareFlags
   return electionDelay;
 }
 
-function faultName(text: string): Fault {
-  const fault = FAULTS.find((name) => name === text);
-  if (fault === undefined) throw new InvalidArgumentError(`It must be one of ${FAULTS.join(', ')}.`);
-  return fault;
+/** A repeated option adds to the list. */
+function listOf<Name>(parse: (text: string) => Name[]): (text: string, earlier?: readonly Name[]) => Name[] {
+  return (text, earlier = []) => [...new Set([...earlier, ...parse(text)])];
+}
+
+function faultNames(text: string): Fault[] {
+  return text.split(',').flatMap((given) => {
+    const known = given === 'standard' ? STANDARD_FAULTS : FAULTS.find((name) => name === given);
+    if (known !== undefined) return known;
+    throw new InvalidArgumentError(`It must be standard, or one or more of ${FAULTS.join(', ')}.`);
+  });
 }
 
 function topologyNames(text: string): TopologyName[] {

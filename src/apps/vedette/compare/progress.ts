@@ -25,6 +25,7 @@ export interface ProgressState {
 }
 
 export class Progress {
+  private readonly expectedMs: number[];
   private done = 0;
   private doneMs = 0;
   private current: { readonly doing: string; readonly startMs: number } | null = null;
@@ -33,8 +34,9 @@ export class Progress {
   constructor(
     private readonly terminal: Terminal,
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
-    private readonly expectedMs: readonly number[],
+    expectedMs: readonly number[],
   ) {
+    this.expectedMs = [...expectedMs];
     this.redraw = terminal.isOutputTerminal
       ? platform.timers.every(REDRAW_INTERVAL_MS, () => this.draw())
       : null;
@@ -46,8 +48,9 @@ export class Progress {
     this.draw();
   }
 
-  /** Ends the current part. */
-  finish(): void {
+  /** Ends the current part. One that was left out says nothing about the speed of the machine. */
+  finish(isMade = true): void {
+    if (!isMade) this.expectedMs[this.done] = 0;
     this.doneMs += this.currentMs;
     this.done++;
     this.current = null;

@@ -1,6 +1,14 @@
 /** The results as `--json` writes them and `--from` reads them. */
 import { LabError } from '../../topologies/errors.js';
-import { SCHEMA, type ColumnResults, type CompareResults } from './results.js';
+import { firstOf } from './figures.js';
+import {
+  SCHEMA,
+  type ColumnResults,
+  type CompareResults,
+  type Evidence,
+  type TrialResult,
+} from './results.js';
+import { needsFailover, type Fault } from './settings.js';
 
 /**
  * Clusters with the fast election, and variants, are not among `columns`, because programs that read this schema find a column there by its
@@ -37,23 +45,50 @@ export function parseResults(text: string): CompareResults {
   );
 }
 
-/** The fast clusters and the variants follow the other columns of Vedette, as in the trials. */
+/** The fast clusters and the variants follow the other columns of their engine, as in the trials. */
 function withAllColumns({ fastColumns = [], variantColumns = [], ...results }: ResultsFile): CompareResults {
-  const position = results.columns.findLastIndex(({ engine }) => engine === 'vedette') + 1;
-  const [before, after] = [results.columns.slice(0, position), results.columns.slice(position)];
-  return { ...results, columns: [...before, ...fastColumns, ...variantColumns, ...after] };
-}
-
-/** Version 0.1.0 wrote none of `tls`, `durability`, `electionDelay` and `beforeFault`. */
-function withAllFields(results: CompareResults): CompareResults {
+  const all = [...results.columns, ...fastColumns, ...variantColumns];
+  const engineOf = ({ engine, label }: ColumnResults): string => label ?? engine;
+  const engines = [...new Set(all.map(engineOf))];
   return {
     ...results,
-    settings: { ...results.settings, tls: results.settings.tls ?? false },
+    columns: engines.flatMap((name) => all.filter((column) => engineOf(column) === name)),
+  };
+}
+
+/** Fills in the fields that the files of earlier releases lack. */
+function withAllFields(results: CompareResults): CompareResults {
+  const { settings } = results;
+  return {
+    ...results,
+    settings: { ...settings, tls: settings.tls ?? false, faults: settings.faults ?? [settings.fault] },
     columns: results.columns.map((column) => ({
       ...column,
+      fault: column.fault ?? settings.fault,
       durability: column.durability ?? null,
       electionDelay: column.mode === 'cluster' ? (column.electionDelay ?? 'standard') : null,
-      trials: column.trials.map((trial) => ({ ...trial, beforeFault: trial.beforeFault ?? null })),
+      trials: column.trials.map((trial) => ({
+        ...trial,
+        beforeFault: trial.beforeFault ?? null,
+        evidence: trial.evidence ?? evidenceInPhases(trial, settings.fault),
+      })),
     })),
+  };
+}
+
+/** The part of the evidence that a trial's phases give. Its lost and unchecked writes stay without a reason. */
+function evidenceInPhases(trial: TrialResult, fault: Fault): Evidence {
+  const [serversMs, firstWriteMs] = [firstOf(trial, 'promoted'), firstOf(trial, 'first-write')];
+  const isStuck =
+    serversMs !== null && serversMs < trial.repairAtMs && (firstWriteMs ?? Infinity) > trial.repairAtMs;
+  return {
+    serversMs,
+    clientMs: serversMs === null || firstWriteMs === null ? null : Math.max(0, firstWriteMs - serversMs),
+    hasNoMaster: needsFailover(fault) && trial.promotions === 0,
+    stuck: isStuck ? { state: trial.writes.onOldMaster > 0 ? 'former-master' : 'silent' } : null,
+    lost: {},
+    unchecked: {},
+    maybeRepeated: 0,
+    blockingLines: [],
   };
 }

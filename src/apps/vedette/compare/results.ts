@@ -4,7 +4,7 @@
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.
  */
-import type { Durability, ElectionDelay, Fault, Mode, Variant } from './settings.js';
+import type { Durability, ElectionDelay, Fault, Limits, Mode, Variant } from './settings.js';
 
 export const SCHEMA = 'vedette-compare/1';
 
@@ -13,7 +13,9 @@ export interface CompareResults {
   /** ISO 8601, UTC. */
   readonly startedAt: string;
   readonly settings: {
+    /** The first of `faults`. */
     readonly fault: Fault;
+    readonly faults: readonly Fault[];
     readonly trials: number;
     readonly downAfterMs: number;
     readonly rate: number;
@@ -26,15 +28,30 @@ export interface CompareResults {
     readonly nodeTimeoutMs?: number;
     /** The command of `--exec`. With it `rate` and `clients` do not apply. */
     readonly command?: string;
+    readonly holdMs?: number;
+    /** The command of `--check`. */
+    readonly check?: string;
+    /** The limits that were given. */
+    readonly limits?: Limits;
+    readonly commandLine?: string;
+    /** The user's configuration files. */
+    readonly files?: readonly string[];
+    /** Sentences about all that differs from these files. */
+    readonly changes?: readonly string[];
   };
   readonly environment: {
     readonly vedette: string;
     readonly operatingSystem: string;
+    readonly cores?: number;
+    /** The machine's load average before the first trial, and the highest one after a trial. */
+    readonly load?: { readonly before: number; readonly highest: number };
   };
+  /** One for each fault and topology. */
   readonly columns: readonly ColumnResults[];
 }
 
 export interface ColumnResults {
+  readonly fault: Fault;
   readonly mode: Mode;
   readonly engine: 'vedette' | 'stock';
   /** Of a stock engine: `Redis` or `Valkey`. It is Redis when absent. */
@@ -48,8 +65,10 @@ export interface ColumnResults {
   readonly variant?: Variant;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
-  /** The reason why there are no trials; null otherwise. */
+  /** The reason why the fault does not apply; null otherwise. */
   readonly skipped: string | null;
+  /** The reason why a trial could not be made. */
+  readonly problem?: string;
   /** The steps that the configuration implies. */
   readonly budget: readonly BudgetStep[];
   readonly trials: readonly TrialResult[];
@@ -75,7 +94,7 @@ export interface TrialResult {
     readonly failed: number;
     /** Acknowledged writes that are missing after the recovery. */
     readonly lost: number;
-    /** Writes that ran more than once; only in a comparison with a proxy. */
+    /** Writes that ran more than once. */
     readonly twice?: number;
     /** Writes that the old master acknowledged after the new one was promoted. */
     readonly onOldMaster: number;
@@ -101,19 +120,86 @@ export interface TrialResult {
   readonly throughput: Throughput;
   /** The cost of the mode without a fault; null if the comparison is not about that. */
   readonly beforeFault: SteadyState | null;
-  /** Only with `--exec`. Stale reads and `stallMs` are then not measured, and are 0. */
+  /** Only with `--exec`. Stale reads are then not measured, and are 0. */
   readonly program?: ProgramResult;
+  /** Only with `--check`. */
+  readonly check?: CheckResult;
+  readonly evidence: Evidence;
+}
+
+/** What the causes of a failure are derived from. It does not depend on the limits. */
+export interface Evidence {
+  /** The time from the fault until the servers accepted writes again; null if they did not, or never stopped. */
+  readonly serversMs: number | null;
+  /** The time from then to the client's next acknowledged write; null without one. */
+  readonly clientMs: number | null;
+  /** The servers needed a new master, and got none while the fault lasted. */
+  readonly hasNoMaster: boolean;
+  /** Null if the client followed the failover while the fault lasted, or if there was none. */
+  readonly stuck: Stuck | null;
+  /** The lost writes by the way in which they were lost. */
+  readonly lost: Readonly<Partial<Record<Loss, number>>>;
+  /** The acknowledged writes that could not be checked, by the reason. */
+  readonly unchecked: Readonly<Partial<Record<Unchecked, number>>>;
+  /** Writes that ran without a reply, and whose repetition would look like the program's next write. */
+  readonly maybeRepeated: number;
+  /** The name of a command that ran twice. */
+  readonly repeatedCommand?: string;
+  /** Sentences about the lines of the user's files that have kept the servers from failing over or accepting writes. */
+  readonly blockingLines: readonly string[];
+}
+
+export interface Stuck {
+  /**
+   * What the client did instead:
+   * - `waiting`: it waited for a reply of the former master;
+   * - `former-master`: it wrote to the former master;
+   * - `never-asked`: it did not ask for the new master;
+   * - `refused`: it reached the new master or the proxy, and got errors;
+   * - `silent`: none of these.
+   */
+  readonly state: 'waiting' | 'former-master' | 'never-asked' | 'refused' | 'silent';
+  /** The command for which it waited, or the code of the error that it got. */
+  readonly detail?: string;
+  /** Its other commands did reach the new master. */
+  readonly isPartial?: true;
+}
+
+/**
+ * - `former-master`: acknowledged by the former master after the promotion;
+ * - `unreplicated`: acknowledged before the promotion, and never got to the new master;
+ * - `empty-restart`: the master restarted without it, and stayed the master;
+ * - `power`: no server had it on disk.
+ */
+export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'power';
+
+export type Unchecked = 'unpaired' | 'refused' | 'evicted' | 'keyless' | 'unreadable';
+
+export interface CheckResult {
+  /** Null if it did not end in time. */
+  readonly exitStatus: number | null;
+  /** The end of its output. */
+  readonly output: string;
 }
 
 export interface ProgramResult {
   /** Null if it ran until the trial stopped it. */
   readonly exitStatus: number | null;
+  /** Whether it exited before the trial stopped it. */
+  readonly hasExitedEarly?: boolean;
+  /** The names and versions that its connections gave in CLIENT SETINFO. */
+  readonly libraries?: readonly Library[];
   /** The number of error replies that it got from the servers, by their first word. Redirections are included. */
   readonly errorReplies: Readonly<Record<string, number>>;
   /** Writes of which it is not known whether they were lost. */
   readonly uncheckedWrites: number;
   /** The end of its output, if it has failed. */
   readonly output?: string;
+}
+
+export interface Library {
+  readonly name: string;
+  readonly version: string;
 }
 
 export interface SteadyState {

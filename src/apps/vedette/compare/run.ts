@@ -1,54 +1,117 @@
-/** Runs all trials. The columns take turns, so that other load on the machine affects all of them alike. */
+/** Runs all trials. The cells take turns, so that other load on the machine affects all of them alike. */
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { analyse } from './analysis.js';
+import { LabError } from '../../topologies/errors.js';
+import { VolatileDisk } from '../../topologies/volatile-disk.js';
 import { budgetOf } from './budget.js';
 import { identityOf } from './figures.js';
-import { Interruption } from './interruption.js';
-import { runProgramTrial } from './program/program-trial.js';
+import { programLoads } from './program/program-load.js';
 import { SCHEMA, type ColumnResults, type CompareResults, type TrialResult } from './results.js';
-import { columnsOf, timeoutMsOf, whySkipped, type Column, type CompareSettings } from './settings.js';
-import { runTrial } from './trial.js';
+import {
+  columnsOf,
+  timeoutMsOf,
+  whySkipped,
+  type Column,
+  type CompareSettings,
+  type Fault,
+} from './settings.js';
+import { changesOf, hasUnsyncedWrites } from './trial/configuration.js';
+import { Interruption } from './trial/interruption.js';
+import type { OpenLoad } from './trial/load.js';
+import { runTrial } from './trial/trial.js';
+import { analyse } from './verdict/analysis.js';
+import { BuiltInLoad } from './workload/built-in-load.js';
+
+/** One fault in one topology. */
+export interface PlannedCell {
+  readonly fault: Fault;
+  readonly column: Column;
+  /** The reason why it gets no trials; null if it does. */
+  readonly skipped: string | null;
+}
 
 export interface CompareEvents {
-  /** A trial begins. */
-  onTrial(column: Column, number: number): void;
-  onTrialEnd(): void;
+  onTrial?(cell: PlannedCell, number: number): void;
+  /** @param isMade false for a trial that was left out, because its topology does not work */
+  onTrialEnd?(isMade: boolean): void;
 }
 
 export interface ComparisonRun {
   /** The results of the complete trials. */
   readonly results: CompareResults;
-  /**
-   * The reason for an early end: an {@link Interrupted}, or the error of a trial. Null when all trials are complete.
-   */
+  /** The reason for an early end, such as a signal. Null when the run is complete. */
   readonly endedBy: Error | null;
 }
 
+export async function planOf(platform: Platform, settings: CompareSettings): Promise<PlannedCell[]> {
+  const columns = columnsOf(settings);
+  const needsDisk = (fault: Fault, column: Column): boolean => fault === 'power' && hasUnsyncedWrites(column);
+  const cells = settings.faults.flatMap((fault) => columns.map((column) => ({ fault, column })));
+  const noDisk = cells.some(({ fault, column }) => needsDisk(fault, column))
+    ? await whyNoDisk(platform)
+    : null;
+  return cells.map(({ fault, column }) => ({
+    fault,
+    column,
+    skipped: whySkipped(fault, column, settings) ?? (needsDisk(fault, column) ? noDisk : null),
+  }));
+}
+
+async function whyNoDisk(platform: Platform): Promise<string | null> {
+  try {
+    await (await VolatileDisk.open(platform)).close();
+    return null;
+  } catch (error) {
+    if (error instanceof LabError) return error.message;
+    throw error;
+  }
+}
+
+/** @param openLoad the clients. Default: the user's program, or else the built-in ones. */
 export async function runComparison(
   platform: Platform,
   settings: CompareSettings,
-  events: CompareEvents,
+  plan: readonly PlannedCell[],
+  events: CompareEvents = {},
+  openLoad: OpenLoad = settings.program === undefined
+    ? (context) => new BuiltInLoad(context)
+    : programLoads(settings.program),
 ): Promise<ComparisonRun> {
-  const { fault, downAfterMs, nodeTimeoutMs, rate, clients, hasTls, program } = settings;
-  const columns = columnsOf(settings);
-  const startedAtMs = platform.clock.nowMs();
-  const trials = columns.map((): TrialResult[] => []);
-  const versions = columns.map((): string | null => null);
+  const { processes } = platform;
+  const startedAt = new Date(platform.clock.nowMs()).toISOString();
+  const machine = processes.machineLoad?.();
+  let highestLoad = machine?.loadAverage ?? 0;
+  const cells = plan.map((cell) => ({
+    ...cell,
+    trials: [] as TrialResult[],
+    version: null as string | null,
+    problem: undefined as string | undefined,
+  }));
   const interruption = new Interruption(platform);
   let endedBy: Error | null = null;
   try {
     for (let number = 1; number <= settings.trials; number++) {
-      for (const [index, column] of columns.entries()) {
-        if (whySkipped(fault, column, program) !== null) continue;
+      for (const cell of cells.filter(({ skipped }) => skipped === null)) {
+        const { fault, column } = cell;
         interruption.check();
-        events.onTrial(column, number);
-        const trial = await (program === undefined
-          ? runTrial(platform, column, settings, interruption)
-          : runProgramTrial(platform, column, { ...settings, program }, interruption));
-        versions[index] = trial.version;
-        trials[index]!.push(analyse(trial.observation));
-        events.onTrialEnd();
+        const siblings = cells.filter((each) => each.column === column);
+        // A topology that does not start, or that the program does not support, is tried once.
+        const isHopeless = siblings.every(({ trials }) => trials.length === 0);
+        const known = isHopeless ? siblings.find(({ problem }) => problem !== undefined)?.problem : undefined;
+        if (known === undefined) events.onTrial?.(cell, number);
+        try {
+          if (known !== undefined) cell.problem = known;
+          else {
+            const trial = await runTrial({ platform, fault, column, settings, interruption }, openLoad);
+            cell.version = trial.version;
+            cell.trials.push(analyse(trial.observation));
+          }
+        } catch (error) {
+          if (!(error instanceof LabError)) throw error;
+          cell.problem = error.message;
+        }
+        highestLoad = Math.max(highestLoad, processes.machineLoad?.().loadAverage ?? 0);
+        events.onTrialEnd?.(known === undefined);
       }
     }
   } catch (error) {
@@ -57,12 +120,14 @@ export async function runComparison(
   } finally {
     interruption.stop();
   }
+  const { faults, trials, downAfterMs, nodeTimeoutMs, rate, clients, hasTls, program, check } = settings;
   const results: CompareResults = {
     schema: SCHEMA,
-    startedAt: new Date(startedAtMs).toISOString(),
+    startedAt,
     settings: {
-      fault,
-      trials: settings.trials,
+      fault: faults[0],
+      faults,
+      trials,
       downAfterMs,
       rate,
       clients,
@@ -70,18 +135,23 @@ export async function runComparison(
       ...(settings.hasGuards === true ? { guards: true } : {}),
       nodeTimeoutMs,
       command: program?.command,
+      holdMs: program?.holdMs,
+      check,
+      changes: changesOf(settings),
     },
-    environment: { vedette: VEDETTE_VERSION, operatingSystem: platform.processes.operatingSystem },
-    columns: columns.map((column, index): ColumnResults => ({
+    environment: {
+      vedette: VEDETTE_VERSION,
+      operatingSystem: processes.operatingSystem,
+      ...(machine && { cores: machine.cores, load: { before: machine.loadAverage, highest: highestLoad } }),
+    },
+    columns: cells.map(({ column, ...cell }): ColumnResults => ({
       mode: column.mode,
       ...identityOf(column.engine),
       durability: column.durability,
       electionDelay: column.electionDelay,
       ...(column.variant === undefined ? {} : { variant: column.variant }),
-      version: versions[index]!,
-      skipped: whySkipped(fault, column, program),
-      budget: budgetOf(column, fault, timeoutMsOf(settings, column.mode)),
-      trials: trials[index]!,
+      budget: budgetOf(column, cell.fault, timeoutMsOf(settings, column.mode)),
+      ...cell,
     })),
   };
   return { results, endedBy };

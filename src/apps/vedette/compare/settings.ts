@@ -18,8 +18,33 @@ export const FAULTS = [
   'replica-kill',
   'sentinel-kill',
   'manual',
+  'power',
 ] as const;
 export type Fault = (typeof FAULTS)[number];
+
+export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
+  kill: 'the master is killed, and started again after the failover',
+  pause: 'the master is frozen, and resumed after the failover',
+  restart: 'the master is killed, and restarts immediately from its files',
+  'partition-master': 'the master and half of the clients are cut off from the rest',
+  'partition-client': 'half of the clients cannot reach the master',
+  'split-brain': 'the master is cut off from the members, not from clients',
+  jitter: 'packets are delayed at random, by less than the timeout',
+  flap: 'the master is cut off repeatedly, for less than the timeout',
+  'replica-kill': 'a replica is killed',
+  'sentinel-kill': 'a sentinel and the master are killed together',
+  power: 'all servers lose power, and restart with what they had synced',
+  manual: 'an operator requests a failover',
+};
+
+/** `--fault standard`. A frozen master looks to a client like a partitioned one, and `power` may need root. */
+export const STANDARD_FAULTS: readonly Fault[] = [
+  'kill',
+  'restart',
+  'partition-master',
+  'split-brain',
+  'manual',
+];
 
 /** How masters acknowledge writes: as in Redis, or when enough replicas have them too. */
 export type Durability = 'plain' | 'durable';
@@ -31,12 +56,31 @@ export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
 /**
  * - `early`: a dead master is suspected before its timeout, and a cluster has fast elections.
  * - `proxied`: the clients know only a proxy. Vedette's sentinels and clusters are early too.
+ * - `guarded`: Vedette's members have their data-loss guards on.
+ * - `served`: three members of `vedette serve`, and a sidecar proxy. Its mode is `sentinel`, because one master has all keys.
  */
-export type Variant = 'early' | 'proxied';
+export type Variant = 'early' | 'proxied' | 'guarded' | 'served';
 
-/** The values of `--topology`. The last two are the `proxied` columns. */
-export const TOPOLOGIES = ['sentinel', 'cluster', 'proxy', 'cluster-proxy'] as const;
+/** The values of `--topology`. */
+export const TOPOLOGIES = [
+  'sentinel',
+  'cluster',
+  'proxy',
+  'cluster-proxy',
+  'guarded-sentinel',
+  'guarded-cluster',
+  'serve',
+] as const;
 export type TopologyName = (typeof TOPOLOGIES)[number];
+
+/** Each limit applies to every single trial. */
+export interface Limits {
+  /** In milliseconds. */
+  readonly maxPause?: number;
+  readonly maxFailed?: number;
+  readonly maxLost?: number;
+  readonly maxRepeated?: number;
+}
 
 /** The user's program, as the client of each trial. */
 export interface Program {
@@ -46,13 +90,15 @@ export interface Program {
 }
 
 export interface CompareSettings {
-  readonly fault: Fault;
-  /** Number of trials for each column. */
+  readonly faults: readonly Fault[];
+  /** Number of trials for each fault and column. */
   readonly trials: number;
   /** Value of down-after-milliseconds and of cluster-node-timeout. */
   readonly downAfterMs: number;
   /** Only if the user's files give cluster-node-timeout another value. */
   readonly nodeTimeoutMs?: number;
+  /** Whether `--down-after` was given. Without it `vedette serve` has its own timeouts. */
+  readonly overridesTimeouts: boolean;
   /** Operations per second, of all clients together. */
   readonly rate: number;
   readonly clients: number;
@@ -61,17 +107,19 @@ export interface CompareSettings {
   readonly electionDelays: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
-  /** Further columns beside those with the settings of Redis. */
-  readonly variants: readonly Variant[];
+  readonly hasEarlyColumns: boolean;
   /** All connections of all columns use TLS. */
   readonly hasTls: boolean;
   /** Vedette's members keep `data-loss-guards` on. Default: only durable ones do. */
   readonly hasGuards?: boolean;
-  /** Only these columns. Default: all. */
-  readonly topologies?: readonly TopologyName[];
+  readonly topologies: readonly TopologyName[];
   readonly masterName?: string;
   /** Default: the built-in clients. */
   readonly program?: Program;
+  /** The user's command that examines the data after each trial. */
+  readonly check?: string;
+  /** Each trial lasts until the former master is a replica, even if no client uses it. Under Sentinel that doubles its time. */
+  readonly waitsForRejoin: boolean;
 }
 
 export interface NamedEngine {
@@ -98,43 +146,49 @@ export interface Column {
 
 type Kind = Pick<Column, 'mode' | 'electionDelay' | 'variant'>;
 
-const EARLY_KINDS: readonly Kind[] = [
-  { mode: 'sentinel', electionDelay: null, variant: 'early' },
-  { mode: 'cluster', electionDelay: 'fast', variant: 'early' },
-];
-
-function proxiedKinds({ name }: NamedEngine): Kind[] {
+function kindsOf({ name }: NamedEngine, { electionDelays, hasEarlyColumns }: CompareSettings): Kind[] {
+  const sentinel = { mode: 'sentinel', electionDelay: null } as const;
+  const cluster = (electionDelay: ElectionDelay) => ({ mode: 'cluster', electionDelay }) as const;
+  if (name === 'stock')
+    return [sentinel, cluster('standard')].flatMap((kind): Kind[] => [kind, { ...kind, variant: 'proxied' }]);
+  const fast = [sentinel, cluster('fast')];
+  const as = (variant: Variant, kinds: readonly Kind[]): Kind[] =>
+    kinds.map((kind) => ({ ...kind, variant }));
   return [
-    { mode: 'sentinel', electionDelay: null, variant: 'proxied' },
-    { mode: 'cluster', electionDelay: name === 'vedette' ? 'fast' : 'standard', variant: 'proxied' },
+    sentinel,
+    ...electionDelays.map(cluster),
+    ...as('early', hasEarlyColumns ? fast : []),
+    ...as('proxied', fast),
+    ...as('guarded', [sentinel, cluster('standard')]),
+    ...as('served', [sentinel]),
   ];
 }
 
-export function columnsOf({
-  engines,
-  electionDelays,
-  comparesDurability,
-  variants,
-  topologies = TOPOLOGIES,
-}: CompareSettings): Column[] {
-  const durabilities = comparesDurability ? (['plain', 'durable'] as const) : [null];
-  return engines.flatMap((engine) => {
-    const delays = engine.name === 'vedette' ? electionDelays : (['standard'] as const);
-    const kinds: Kind[] = [
-      { mode: 'sentinel', electionDelay: null },
-      ...delays.map((electionDelay) => ({ mode: 'cluster' as const, electionDelay })),
-      ...(engine.name === 'vedette' && variants.includes('early') ? EARLY_KINDS : []),
-      ...(variants.includes('proxied') ? proxiedKinds(engine) : []),
-    ];
-    return kinds
-      .filter((kind) => topologies.includes(topologyOf(kind)))
-      .flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
-  });
+export function columnsOf(settings: CompareSettings): Column[] {
+  const durabilities = ({ variant }: Kind): readonly Column['durability'][] =>
+    settings.comparesDurability && variant !== 'served' ? ['plain', 'durable'] : [null];
+  return settings.engines.flatMap((engine) =>
+    kindsOf(engine, settings)
+      .filter((kind) => settings.topologies.includes(topologyOf(kind)))
+      .flatMap((kind) => durabilities(kind).map((durability) => ({ ...kind, engine, durability }))),
+  );
 }
 
 export function topologyOf({ mode, variant }: Pick<Column, 'mode' | 'variant'>): TopologyName {
+  if (variant === 'served') return 'serve';
+  if (variant === 'guarded') return `guarded-${mode}`;
   if (variant !== 'proxied') return mode;
   return mode === 'sentinel' ? 'proxy' : 'cluster-proxy';
+}
+
+/** Whether a master acknowledges a write only when a replica has it. */
+export function isDurable({ durability, variant }: Pick<Column, 'durability' | 'variant'>): boolean {
+  return durability === 'durable' || variant === 'served';
+}
+
+/** Whether the servers cannot go on without a new master. After the other faults they may or may not elect one. */
+export function needsFailover(fault: Fault): boolean {
+  return ['kill', 'pause', 'partition-master', 'split-brain', 'sentinel-kill', 'manual'].includes(fault);
 }
 
 type Timeouts = Pick<CompareSettings, 'downAfterMs' | 'nodeTimeoutMs'>;
@@ -153,11 +207,12 @@ export function dividesClients(fault: Fault): boolean {
 export function whySkipped(
   fault: Fault,
   { mode, variant }: Pick<Column, 'mode' | 'variant'>,
-  program?: Program,
+  { program, hasTls }: Pick<CompareSettings, 'program' | 'hasTls'>,
 ): string | null {
   if (variant === 'proxied' && dividesClients(fault) && program === undefined)
     return 'the fault divides the clients, and they share one proxy';
-  return fault === 'sentinel-kill' && mode === 'cluster'
-    ? 'a cluster has no sentinels: its masters watch each other'
-    : null;
+  if (variant === 'served' && hasTls) return '--tls does not apply to vedette serve';
+  if (fault !== 'sentinel-kill') return null;
+  if (variant === 'served') return 'vedette serve has no separate sentinels';
+  return mode === 'cluster' ? 'a cluster has no sentinels: its masters watch each other' : null;
 }

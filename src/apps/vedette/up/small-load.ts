@@ -5,9 +5,9 @@ import type { LabState } from '../../../operations/monitoring/web/messages.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
-import { ClusterClient } from '../compare/cluster-client.js';
-import { ProxyClient } from '../compare/proxy-client.js';
-import { SentinelClient } from '../compare/sentinel-client.js';
+import { ClusterClient } from '../compare/workload/cluster-client.js';
+import { ProxyClient } from '../compare/workload/proxy-client.js';
+import { SentinelClient } from '../compare/workload/sentinel-client.js';
 import type { Access } from '../target-flags.js';
 
 const WRITE_INTERVAL_MS = 10;
@@ -40,7 +40,7 @@ export class SmallLoad {
     this.discovery = isDiscovering
       ? new MasterDiscovery(machine, { sentinels: seeds, name, livenessPing, ...discoveryLogins(logins) })
       : null;
-    if (proxy !== null) this.client = new ProxyClient(machine, proxy, '', serverCredentials);
+    if (proxy !== null) this.client = new ProxyClient(machine, proxy.address, serverCredentials);
     else if (this.discovery === null) this.client = new ClusterClient(machine, seeds, serverCredentials);
     else this.client = new SentinelClient(machine, this.discovery);
   }

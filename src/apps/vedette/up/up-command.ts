@@ -178,8 +178,14 @@ function addUpServe(
   ).action(async (flags: UpServeFlags, command: Command) => {
     const { demonstrateServe, servedConfiguration } = await import('./up-serve.js');
     const screen = new Screen(terminal, platform, flags.json ?? false);
-    const { notes, ...configured } = servedConfiguration(importConfiguration(platform, flags));
-    printNotes(screen, notes);
+    const choice = portChoiceOf(flags, command);
+    if (choice.port === 0 && flags.dir !== undefined)
+      throw new RangeError('The members in --dir are named by their ports, so --port cannot be 0');
+    const imported = importConfiguration(platform, flags);
+    const { managed, ...configured } = servedConfiguration(imported);
+    printNotes(screen, imported?.notes ?? []);
+    if (managed.length > 0)
+      printNotes(screen, [`Left out, because the members manage them: ${managed.join(', ')}.`]);
     const relays = await relaysFor(platform, flags);
     const settings = {
       downAfterMs: flags.downAfter,
@@ -190,7 +196,7 @@ function addUpServe(
     onStatus(
       await up(platform, terminal, screen, {
         summary: `three members of vedette serve${flags.shards === undefined ? '' : ` --shards ${flags.shards}`}`,
-        start: () => demonstrateServe(platform, settings, portChoiceOf(flags, command), relays),
+        start: () => demonstrateServe(platform, settings, choice, relays),
         command: flags.exec,
         page: { port: flags.watchPort },
         control: controlOptionsOf(flags, relays),

@@ -37,10 +37,14 @@ const FAR_PORT_DISTANCE = 20_000;
 const SHARD_PORT_STEP = 20;
 
 /** The part of the user's file that members accept. They manage replication, persistence and the default user themselves. */
-export function servedConfiguration(
-  imported: ImportedConfiguration | null,
-): Pick<ServedSettings, 'access' | 'sources' | 'directives'> & { readonly notes: readonly string[] } {
-  if (imported === null) return { notes: [] };
+export function servedConfiguration(imported: ImportedConfiguration | null): Pick<
+  ServedSettings,
+  'access' | 'sources' | 'directives'
+> & {
+  /** The names of the lines that are left out. */
+  readonly managed: readonly string[];
+} {
+  if (imported === null) return { managed: [] };
   const isManaged = ([name, user]: Words): boolean =>
     name in RESERVED_DIRECTIVES ||
     name === 'rename-command' ||
@@ -49,12 +53,11 @@ export function servedConfiguration(
   const managed = imported.serverLines
     .filter((words) => isManaged(words) && words[0] !== 'requirepass' && words[1] !== CONTROL_USER)
     .map(([name, user]) => (name === 'user' ? `user ${user}` : name));
-  const note = `Left out, because the members manage them: ${[...new Set(managed)].join(', ')}.`;
   return {
     access: { control: { password }, passwords: { server: password, sentinel: password } },
     sources: imported.sources,
     directives: textOfLines(imported.serverLines.filter((words) => !isManaged(words))),
-    notes: [...imported.notes, ...(managed.length === 0 ? [] : [note])],
+    managed: [...new Set(managed)],
   };
 }
 
@@ -63,10 +66,8 @@ export async function demonstrateServe(
   settings: Omit<ServedSettings, 'port'>,
   { port, mayMove }: { readonly port: number; readonly mayMove: boolean },
   relays: Pick<Relays, 'newNetwork'>,
-): Promise<Demonstration> {
+): Promise<ServeDemonstration> {
   const { shardCount, directory } = settings;
-  if (port === 0 && directory !== undefined)
-    throw new RangeError('The members in --dir are named by their ports, so --port cannot be 0');
   checkedList(namesFrom(port || CLIENT_PORT), [], false, shardCount);
   const others = portsNear(port, CLIENT_PORT)
     .filter((other) => isMemberName(`${HOST}:${other + 2}`))
@@ -107,7 +108,7 @@ async function reservePorts(
   }
 }
 
-async function demonstrate(platform: Platform, topology: ServedTopology): Promise<Demonstration> {
+async function demonstrate(platform: Platform, topology: ServedTopology): Promise<ServeDemonstration> {
   try {
     await topology.start();
     const roles = await ServedRoles.of(topology);
@@ -215,7 +216,11 @@ class ServeDemonstration implements Demonstration {
     );
   }
 
+  get sentinelAddresses(): HostAndPort[] {
+    return this.topology.names.map((name) => addressOf(name, 'sentinel'));
+  }
+
   private get sentinels(): string[] {
-    return this.topology.names.map((name) => formatAddress(addressOf(name, 'sentinel')));
+    return this.sentinelAddresses.map((address) => formatAddress(address));
   }
 }

@@ -1,6 +1,6 @@
 /** What the commands of the user's program do, from the server's own reply to COMMAND. Pure. */
 import type { Reply } from '../../../../client/reply.js';
-import { toLowerAscii } from '../../../../base/resp/ascii.js';
+import { toLowerAscii, toUpperAscii } from '../../../../base/resp/ascii.js';
 import { listOf } from '../../../topologies/control/replica-lag.js';
 
 export interface CommandFact {
@@ -19,7 +19,12 @@ const KEY_POSITIONS: ReadonlyMap<string, number> = new Map([
 ]);
 const UNCHANGED_AT_ZERO =
   /^(copy|del|p?expire(at)?|hdel|hsetnx|[lr]pushx|lrem|move|m?setnx|persist|pfadd|renamenx|sadd|smove|srem|unlink|xack|xdel|xtrim|zrem\w*)$/;
+/** A second run of these leaves the data as the first one did. */
+const IDEMPOTENT =
+  /^(del|flush(all|db)|geoadd|getex|hdel|hm?set(nx)?|lset|m?set(nx)?|p?expire(at)?|persist|pfadd|p?setex|sadd|setbit|setrange|srem|unlink|xack|xdel|xgroup|zadd|zrem(rangeby(score|lex))?)$/;
 const EMPTY_REPLIES = ['$-1\r\n', '*-1\r\n', '_\r\n', '*0\r\n'];
+const NAME_LENGTH = 32;
+const SHOWN_DIGEST_LENGTH = 8;
 
 export class CommandFacts {
   private readonly byName = new Map<string, { kind: CommandFact['kind']; keyPosition: number }>();
@@ -47,6 +52,20 @@ export class CommandFacts {
     const kind = isWrite ? 'write' : flags.includes('readonly') ? 'read' : null;
     this.byName.set(name, { kind, keyPosition: KEY_POSITIONS.get(name) ?? Number(firstKey) });
   }
+}
+
+/** Whether it does no harm to run this write twice. */
+export function isIdempotent(args: readonly string[]): boolean {
+  const name = toLowerAscii(args[0]);
+  return IDEMPOTENT.test(name) && !(name === 'zadd' && args.slice(2).some((arg) => /^incr$/i.test(arg)));
+}
+
+/** A name for a report, which has no key or value. It tells one script from another. */
+export function nameOf(args: readonly string[], digestOf: (script: string) => string): string {
+  const name = toUpperAscii(args[0]).slice(0, NAME_LENGTH);
+  if (name === 'EVALSHA' || name === 'FCALL')
+    return `${name.replace('SHA', '')} ${(args[1] ?? '').slice(0, name === 'FCALL' ? NAME_LENGTH : SHOWN_DIGEST_LENGTH)}`;
+  return name === 'EVAL' ? `${name} ${digestOf(args[1] ?? '').slice(0, SHOWN_DIGEST_LENGTH)}` : name;
 }
 
 /** Whether the reply to a write shows that it has changed nothing, so that there is nothing to lose. */

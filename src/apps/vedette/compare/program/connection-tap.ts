@@ -1,9 +1,21 @@
-/** Follows one connection of the user's program: pairs its commands with their replies, adds the markers, and removes their replies. */
+/**
+ * Follows one connection of the user's program: pairs its commands with their replies, adds the markers, and removes their replies.
+ *
+ * The reply to a write is held back until that of its marker has arrived. If the server dies between the two, the program has no
+ * acknowledgement, so each acknowledged write has a marker that can be checked.
+ */
 import { argumentsOf, CommandScanner } from '../../../../proxy/framing/command-scanner.js';
 import { isErrorReply, ReplyScanner, ReplyType } from '../../../../proxy/framing/reply-scanner.js';
 import { toLowerAscii } from '../../../../base/resp/ascii.js';
 import type { Tap } from '../../../topologies/fault-network.js';
-import { hasChangedNothing, type CommandFact } from './command-facts.js';
+import { NO_REPLY, type Outcome, type Unanswered } from '../trial/operations.js';
+import {
+  hasChangedNothing,
+  isIdempotent,
+  nameOf,
+  type CommandFact,
+  type CommandFacts,
+} from './command-facts.js';
 import { Frames } from './frames.js';
 import type { Traffic, Write } from './traffic.js';
 
@@ -11,38 +23,55 @@ import type { Traffic, Write } from './traffic.js';
 export interface Endpoint {
   /** Null for a proxy in front of several shards. */
   readonly shard: number | null;
-  /** `host:port` of the server that answers now. */
-  server(): string;
+  /** As in an outcome. */
+  readonly server: string;
 }
 
-type Pending =
-  | { readonly kind: 'marker'; readonly write: Write }
-  | {
-      readonly kind: 'command';
-      readonly args: readonly string[];
-      readonly sentMs: number;
-      readonly isRead: boolean;
-      readonly write: Write | null;
-    };
+/** A command, or a whole transaction. */
+interface Request extends CommandFact {
+  readonly command: string;
+  /** The frames, unless it does no harm to run them twice. */
+  readonly unrepeatable: readonly Buffer[];
+}
 
-/** After these a command may have no reply or several. */
-const ENDS_PAIRING = /^([ps]?(un)?subscribe|monitor|p?sync|client reply)( |$)/;
+interface Pending {
+  readonly args: readonly string[];
+  readonly request: Request;
+  readonly shard: number | null;
+  readonly sentMs: number;
+  readonly write: Write | null;
+  /** In RESP3 its reply is a push. */
+  readonly isSubscription: boolean;
+}
+
+const SUBSCRIPTION = /^[ps]?(un)?subscribe( |$)/;
+const CONFIRMATION = /^>\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
+/** After these a command may have no reply or several. So it is after a subscription in RESP2. */
+const ENDS_PAIRING = /^(monitor|p?sync|client reply)( |$)/;
+const LOOK_UP = /^(sentinel (get-\w+-addr-by-name|masters?|primary|primaries)|cluster (slots|shards|nodes))$/;
+/** These are part of the protocol: the client repeats the command. */
+const REDIRECTIONS = ['MOVED', 'ASK', 'NOSCRIPT'];
 /** Enough to find the name, the first key and the options. */
 const READ_ARGUMENTS = 16;
-const NO_REPLY = { kind: 'failed', error: 'NO_REPLY' } as const;
+const READ_REPLY_BYTES = 64;
 
 export class ConnectionTap implements Tap {
   private readonly commands = new Frames(new CommandScanner());
   private readonly replies = new Frames(new ReplyScanner());
   private pending: Pending[] = [];
+  /** The reply to the first pending write, and the pushes behind it. */
+  private held: Buffer[] = [];
   /** The commands since MULTI; null outside a transaction. */
-  private queued: CommandFact[] | null = null;
+  private queued: Request[] | null = null;
   private database = 0;
+  private library = { name: '', version: '' };
+  private hasPushes = false;
   private isPaired = true;
   private isClosed = false;
 
   constructor(
     private readonly traffic: Traffic,
+    private readonly facts: CommandFacts,
     private readonly endpoint: Endpoint,
   ) {}
 
@@ -52,9 +81,9 @@ export class ConnectionTap implements Tap {
   }
 
   toClient(bytes: Buffer): Buffer {
-    if (this.isClosed) return bytes;
+    if (this.isClosed) return Buffer.concat([...this.held.splice(0), bytes]);
     const { frames, invalid } = this.replies.feed(bytes);
-    return Buffer.concat([...frames.filter((frame) => this.takeReply(frame)), invalid]);
+    return Buffer.concat([...frames.flatMap((frame) => this.takeReply(frame)), invalid]);
   }
 
   close(): void {
@@ -63,87 +92,141 @@ export class ConnectionTap implements Tap {
     this.isClosed = true;
   }
 
+  unanswered(): Unanswered[] {
+    const { server } = this.endpoint;
+    return this.pending.map(({ request: { command, kind }, sentMs }) => ({
+      server,
+      command,
+      sentMs,
+      isOperation: kind !== null,
+    }));
+  }
+
   /** Counts the commands that were sent before this time and have no reply as failed. */
   failUnanswered(beforeMs: number): void {
-    for (const each of this.pending) {
-      if (each.kind === 'command' && each.sentMs < beforeMs && (each.isRead || each.write !== null))
-        this.traffic.finish(each.write, each.sentMs, NO_REPLY);
-    }
+    const outcome = { kind: 'failed', error: NO_REPLY, server: this.endpoint.server } as const;
+    for (const each of this.pending) if (each.sentMs < beforeMs) this.finish(each, outcome);
   }
 
   /** Takes note of a command. Returns its marker if it has one. */
   private markerAfter(frame: Buffer): Buffer[] {
-    const { traffic } = this;
+    const { traffic, database } = this;
+    const { source } = traffic;
     const args = argumentsOf(frame, READ_ARGUMENTS);
     if (args.length === 0) return [];
-    if (ENDS_PAIRING.test(toLowerAscii(args.slice(0, 2).join(' ')))) this.isPaired = false;
-    const { kind, key } = this.operationOf(args);
+    const start = toLowerAscii(args.slice(0, 2).join(' ').slice(0, READ_REPLY_BYTES));
+    const isSubscription = SUBSCRIPTION.test(start);
+    if (ENDS_PAIRING.test(start) || (isSubscription && !this.hasPushes)) this.isPaired = false;
+    if (LOOK_UP.test(start)) traffic.lookUpsMs.push(source.nowMs());
+    else if (start === 'client setinfo') this.noteLibrary(args);
+    else if (/^hello [23]$/.test(start)) this.hasPushes = start.endsWith('3');
+    const request = this.requestOf(args, frame);
+    const { kind, key, command, unrepeatable } = request;
     if (!this.isPaired) {
-      if (kind === 'write') traffic.unobservedWrites++;
+      if (kind === 'write') traffic.unpairedWrites++;
       return [];
     }
-    const shard = this.endpoint.shard ?? (key === null ? null : traffic.source.shardOf(key));
-    const write = kind === 'write' ? traffic.beginWrite(shard, this.database) : null;
-    this.pending.push({
-      kind: 'command',
-      args,
-      sentMs: traffic.source.nowMs(),
-      isRead: kind === 'read',
-      write,
-    });
+    const shard = this.endpoint.shard ?? (key === null ? null : source.shardOf(key));
+    const digest = unrepeatable.length === 0 ? null : source.digestOf(Buffer.concat(unrepeatable));
+    const write = kind === 'write' ? traffic.beginWrite({ shard, database, command, digest }) : null;
+    this.pending.push({ args, request, shard, sentMs: source.nowMs(), write, isSubscription });
     if (write === null || shard === null) return [];
-    this.pending.push({ kind: 'marker', write });
     const words = ['SETBIT', traffic.markerKeys[shard], String(write.number), '1'];
     return [
       Buffer.from(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`),
     ];
   }
 
+  private noteLibrary([, , field = '', value = '']: readonly string[]): void {
+    const text = value.slice(0, READ_REPLY_BYTES);
+    this.library = { ...this.library, [toLowerAscii(field) === 'lib-name' ? 'name' : 'version']: text };
+    if (this.library.name !== '' && this.library.version !== '')
+      this.traffic.libraries.set(this.library.name, this.library);
+    else if (this.library.name !== '' && !this.traffic.libraries.has(text))
+      this.traffic.libraries.set(text, this.library);
+  }
+
   /** A transaction is one operation, at its EXEC. */
-  private operationOf(args: readonly string[]): CommandFact {
-    const name = toLowerAscii(args[0]);
-    const fact = this.traffic.source.facts.of(args);
+  private requestOf(args: readonly string[], frame: Buffer): Request {
     const { queued } = this;
+    const name = toLowerAscii(args[0]);
+    const fact = this.facts.of(args);
+    const command = nameOf(args, (script) => this.traffic.source.digestOf(script));
+    const request = {
+      command,
+      unrepeatable: fact.kind === 'write' && !isIdempotent(args) ? [frame] : [],
+      ...fact,
+    };
     if (name === 'select') this.database = Number(args[1]) || 0;
     else if (name === 'reset') this.database = 0;
     if (queued === null) {
       if (name === 'multi') this.queued = [];
-      return fact;
+      return request;
     }
     if (name === 'exec' || name === 'discard' || name === 'reset') this.queued = null;
-    else queued.push(fact);
+    else queued.push(request);
     const main = queued.find(({ kind }) => kind === 'write') ?? queued.find(({ kind }) => kind === 'read');
-    return (name === 'exec' ? main : undefined) ?? { kind: null, key: null };
+    if (name !== 'exec' || main === undefined) return { command, unrepeatable: [], kind: null, key: null };
+    return { ...main, unrepeatable: queued.flatMap(({ unrepeatable }) => unrepeatable) };
   }
 
-  /** @returns whether the program gets the reply */
-  private takeReply(reply: Buffer): boolean {
-    const { traffic, endpoint } = this;
+  /** @returns the replies that the program gets now */
+  private takeReply(reply: Buffer): Buffer[] {
+    const [first] = this.pending;
     const type: ReplyType = reply[0];
-    const pending = type === ReplyType.Push ? undefined : this.pending.shift();
-    const error = isErrorReply(reply) ? codeOf(reply) : null;
-    if (pending?.kind === 'marker') {
-      pending.write.isMarked = error === null;
-      return false;
+    if (type === ReplyType.Push) {
+      if (first?.isSubscription === true && CONFIRMATION.test(startOf(reply))) this.pending.shift();
+      if (this.held.length === 0) return [reply];
+      this.held.push(reply);
+      return [];
     }
-    if (error !== null) traffic.countError(error);
-    if (pending === undefined) return true;
-    const { args, sentMs, isRead, write } = pending;
-    if (error === null) {
-      const name = toLowerAscii(args[0]);
-      if (name === 'flushall' || name === 'swapdb' || name === 'flushdb')
-        traffic.forget(endpoint.shard, name === 'flushdb' ? (write?.database ?? null) : null);
-      else if (write !== null) write.mayBeLost = !hasChangedNothing(args, reply);
+    if (first?.write && first.shard !== null) {
+      if (this.held.length === 0) {
+        this.held.push(reply);
+        return [];
+      }
+      first.write.isMarked = !isErrorReply(reply);
     }
-    if (isRead || write !== null) {
-      const acknowledged = { kind: 'acknowledged', server: endpoint.server(), isStale: false } as const;
-      traffic.finish(write, sentMs, error === null ? acknowledged : { kind: 'failed', error });
-    }
-    return true;
+    const passed = this.held.length === 0 ? [reply] : this.held.splice(0);
+    this.noteReply(this.pending.shift(), passed[0]);
+    return passed;
   }
+
+  private noteReply(pending: Pending | undefined, reply: Buffer): void {
+    const { traffic } = this;
+    const { server, shard } = this.endpoint;
+    const error = isErrorReply(reply) ? codeOf(reply) : null;
+    // A client tries commands that a server may not know, and sentinels refuse most of them.
+    if (error !== null && server !== 'sentinel') traffic.countError(error);
+    if (pending === undefined) return;
+    const { args, write } = pending;
+    const name = toLowerAscii(args[0]);
+    if (write !== null) write.reply = error === null ? 'success' : 'error';
+    if (error !== null) {
+      if (name === 'hello') this.hasPushes = false;
+      return this.finish(pending, {
+        kind: REDIRECTIONS.includes(error) ? 'redirected' : 'failed',
+        error,
+        server,
+      });
+    }
+    if (name === 'flushall' || name === 'swapdb' || name === 'flushdb')
+      traffic.forget(shard, name === 'flushdb' ? (write?.database ?? null) : null);
+    else if (write !== null) write.mayBeLost = !hasChangedNothing(args, reply);
+    this.finish(pending, { kind: 'acknowledged', server, isStale: false });
+  }
+
+  private finish({ request: { kind, command }, write, shard, sentMs }: Pending, outcome: Outcome): void {
+    if (kind !== null)
+      this.traffic.finish({ kind, number: write?.number ?? 0, shard, command, dueMs: sentMs, outcome });
+  }
+}
+
+function startOf(reply: Buffer): string {
+  return reply.latin1Slice(0, Math.min(reply.length, READ_REPLY_BYTES));
 }
 
 /** The first word of an error. A script may return any text as one. */
 function codeOf(reply: Buffer): string {
-  return /^(?:-|!\d+\r\n)([A-Z_]+)\s/.exec(reply.latin1Slice(0, Math.min(reply.length, 64)))?.[1] ?? 'ERR';
+  return /^(?:-|!\d+\r\n)([A-Z_]+)\s/.exec(startOf(reply))?.[1] ?? 'ERR';
 }

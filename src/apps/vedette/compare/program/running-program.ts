@@ -1,10 +1,11 @@
-/** The user's program during one trial. It runs in a session of its own, so that its children end with it. */
+/** A command of the user during one trial. It runs in a session of its own, so that its children end with it. */
 import { delay } from '../../../../base/platform/delay.js';
 import type { ChildProcess, Platform } from '../../../../base/platform/platform.js';
-import type { ProcessGuard } from '../../../topologies/process-guard.js';
+import type { Topology } from '../../../topologies/topology.js';
 import { statusOfSignal } from '../../signals.js';
 
 const KEPT_OUTPUT_LENGTH = 2000;
+const ESCAPE_CODES = /\x1b\[[0-9;?]*[A-Za-z]/g;
 /** The time from SIGTERM to SIGKILL. */
 const STOP_LIMIT_MS = 5000;
 
@@ -21,12 +22,12 @@ kill -s TERM -- -$$ 2> /dev/null
 exit $status`;
 
 export class RunningProgram {
-  /** The end of its standard output and standard error. */
-  output = '';
   /** The monotonic time at which it exited or was asked to; null before. */
   endMs: number | null = null;
   /** Null while it runs, and if it has died of the signals of {@link stop}. */
   exitStatus: number | null = null;
+  private tail = '';
+  private readonly secrets: readonly string[];
   private readonly child: ChildProcess | null;
   private readonly exited = new AbortController();
 
@@ -34,10 +35,13 @@ export class RunningProgram {
     private readonly platform: Platform,
     command: string,
     environment: Readonly<Record<string, string>>,
-    guard: ProcessGuard,
+    { guard, password, sentinelPassword }: Pick<Topology, 'guard' | 'password' | 'sentinelPassword'>,
   ) {
+    this.secrets = [password, sentinelPassword].flatMap((each) =>
+      each === undefined ? [] : [each, encodeURIComponent(each)],
+    );
     const onOutput = (_source: string, text: string): void => {
-      this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
+      this.tail = (this.tail + text).slice(-KEPT_OUTPUT_LENGTH);
     };
     const options = { environment, detached: true, signalsGroup: true, onOutput, ...guard.options };
     this.child = platform.processes.spawn(
@@ -55,6 +59,19 @@ export class RunningProgram {
         this.exited.abort();
       },
     );
+  }
+
+  /** The end of its standard output and standard error, for a report: without colors, and without the passwords of the user's files. */
+  get output(): string {
+    return this.secrets.reduce(
+      (text, secret) => text.replaceAll(secret, '***'),
+      this.tail.replace(ESCAPE_CODES, ''),
+    );
+  }
+
+  /** Aborted when it has exited. */
+  get exit(): AbortSignal {
+    return this.exited.signal;
   }
 
   get hasExited(): boolean {

@@ -4,8 +4,8 @@
  * No data can show whether an arbitrary write has survived. So each write is followed, in the same packet, by a marker: a SETBIT of
  * its own number in a key of the same shard. A server replicates and logs the two together, so the write is lost if its bit is.
  */
-import type { Operation, Outcome } from '../operations.js';
-import type { CommandFacts } from './command-facts.js';
+import type { Library } from '../results.js';
+import type { Operation } from '../trial/operations.js';
 
 export const MARKER_PREFIX = 'vedette:acknowledged:';
 
@@ -14,6 +14,11 @@ export interface Write {
   /** Null if it is not known; the write then has no marker. */
   readonly shard: number | null;
   readonly database: number;
+  readonly command: string;
+  /** The same for writes with the same bytes; null if it does no harm to run this one twice. */
+  readonly digest: string | null;
+  /** The kind of reply that the program has got; null without one. */
+  reply: 'success' | 'error' | null;
   /** Whether the program was told that it succeeded, and it may have changed data. */
   mayBeLost: boolean;
   /** Whether the server has acknowledged the marker too. */
@@ -21,14 +26,12 @@ export interface Write {
 }
 
 export interface TrafficSource {
-  readonly facts: CommandFacts;
   readonly shardCount: number;
   shardOf(key: string): number;
   nowMs(): number;
+  /** SHA-1, in hexadecimal digits. */
+  digestOf(bytes: Buffer | string): string;
 }
-
-/** These are part of the protocol: the client repeats the command. */
-const REDIRECTIONS = ['MOVED', 'ASK', 'NOSCRIPT'];
 
 export class Traffic {
   readonly operations: Operation[] = [];
@@ -36,8 +39,12 @@ export class Traffic {
   readonly errorReplies = new Map<string, number>();
   /** The key with the markers of each shard. */
   readonly markerKeys: readonly string[];
-  /** Writes on connections whose replies cannot be told apart, such as those of a subscriber. */
-  unobservedWrites = 0;
+  /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
+  unpairedWrites = 0;
+  /** The times at which the program asked for the master or the slots. */
+  readonly lookUpsMs: number[] = [];
+  /** By name. */
+  readonly libraries = new Map<string, Library>();
   private isStopped = false;
 
   constructor(readonly source: TrafficSource) {
@@ -47,24 +54,15 @@ export class Traffic {
     });
   }
 
-  beginWrite(shard: number | null, database: number): Write {
-    const write = { number: this.writes.length, shard, database, mayBeLost: false, isMarked: false };
+  beginWrite(sent: Pick<Write, 'shard' | 'database' | 'command' | 'digest'>): Write {
+    const write = { number: this.writes.length, reply: null, mayBeLost: false, isMarked: false, ...sent };
     this.writes.push(write);
     return write;
   }
 
-  /** @param write null for a read */
-  finish(write: Write | null, sentMs: number, outcome: Outcome): void {
-    if (this.isStopped || (outcome.kind === 'failed' && REDIRECTIONS.includes(outcome.error))) return;
-    const kind = write === null ? 'read' : 'write';
-    this.operations.push({
-      kind,
-      number: write?.number ?? 0,
-      client: 0,
-      dueMs: sentMs,
-      endMs: this.source.nowMs(),
-      outcome,
-    });
+  finish(operation: Omit<Operation, 'client' | 'endMs'>): void {
+    if (this.isStopped && operation.outcome.kind !== 'acknowledged') return;
+    this.operations.push({ client: 0, endMs: this.source.nowMs(), ...operation });
   }
 
   countError(code: string): void {
@@ -79,7 +77,7 @@ export class Traffic {
     }
   }
 
-  /** The end of the program is no part of the trial. Its last writes are still checked for loss. */
+  /** The errors at the end of the program are no part of the trial. Its last writes are still checked for loss. */
   stop(): void {
     this.isStopped = true;
   }

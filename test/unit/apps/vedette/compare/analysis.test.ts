@@ -1,8 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { analyse, unavailableMs } from '../../../../../src/apps/vedette/compare/analysis.js';
-import type { Operation } from '../../../../../src/apps/vedette/compare/operations.js';
+import { analyse, unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
+import type { Operation } from '../../../../../src/apps/vedette/compare/trial/operations.js';
 import type { PhaseMark } from '../../../../../src/apps/vedette/compare/results.js';
-import { FAULT_MS, NEW, observationOf, OLD, writesAround } from '../../../../support/comparison.js';
+import {
+  FAULT_MS,
+  NEW,
+  observationOf,
+  OLD,
+  programOf,
+  writesAround,
+} from '../../../../support/comparison.js';
 
 const TIMES = { faultMs: FAULT_MS, repairMs: FAULT_MS + 2000 };
 
@@ -33,6 +40,17 @@ describe('the time without writes', () => {
     expect(unavailableMs(relapsed, { ...TIMES, faultMs: 3100 })).toBe(3990 - 3191);
   });
 
+  test('of a program does not end with a reply that was under way at the fault', () => {
+    const operations = writesAround(FAULT_MS + 10).filter(({ dueMs }) => dueMs < FAULT_MS);
+    operations.push({ ...operations.at(-1)!, endMs: FAULT_MS + 1 });
+    expect(analyse(observationOf('sentinel', { operations, program: programOf() })).windowMs).toBeNull();
+  });
+
+  test('of a program includes the time in which it hangs until its end', () => {
+    const seen = observationOf('sentinel', { program: programOf(), endMs: 9991 });
+    expect(analyse(seen).windowMs).toBe(6000);
+  });
+
   test('covers only the measured clients and keys', () => {
     const cutOff = (operation: Operation): Operation =>
       operation.client === 1
@@ -40,12 +58,13 @@ describe('the time without writes', () => {
         : operation;
     const operations = writesAround(2100).map(cutOff);
     const all = analyse(observationOf('sentinel', { operations }));
-    const majority = analyse(observationOf('sentinel', { operations, isMeasured: (client) => client === 0 }));
+    const majority = analyse(observationOf('sentinel', { operations, measuredClients: new Set([0]) }));
     expect(all.windowMs).toBe(20);
     expect(majority.windowMs).toBe(1120);
     // From the promotion, 1080 ms after the fault, to the end of the fault.
     expect(majority.writes.onOldMaster).toBe(46);
-    const halves = analyse(observationOf('cluster', { isAffected: (number) => number < 250 }));
+    const sharded = writesAround(2100).map((write) => ({ ...write, shard: Number(write.number >= 250) }));
+    const halves = analyse(observationOf('cluster', { operations: sharded }));
     expect(halves.otherKeysWindowMs).toBe(10);
     expect(analyse(observationOf('cluster')).otherKeysWindowMs).toBeNull();
   });
@@ -89,6 +108,7 @@ describe('the figures', () => {
     const stale: Operation = {
       kind: 'read',
       number: 3,
+      shard: 0,
       client: 0,
       dueMs: 3000,
       endMs: 3001,
@@ -99,7 +119,7 @@ describe('the figures', () => {
       lostWrites: [97, 98],
     });
     const { writes, reads, errors } = analyse(seen);
-    expect(writes).toEqual({ acknowledged: 290, failed: 110, lost: 2, onOldMaster: 0 });
+    expect(writes).toEqual({ acknowledged: 290, failed: 110, lost: 2, twice: 0, onOldMaster: 0 });
     expect(reads).toEqual({ answered: 1, failed: 0, stale: 1 });
     expect(errors).toEqual({ CLOSED: 110 });
   });
@@ -112,6 +132,15 @@ describe('the figures', () => {
     const at = (percentile: number) => latency.find((point) => point.percentile === percentile)!.ms;
     expect(at(50)).toBeCloseTo(1, 2);
     expect(at(100)).toBeCloseTo(700, -1);
+  });
+
+  test('without a fault cover only the operations that ended before it', () => {
+    const operations = writesAround(FAULT_MS).map((write) => ({
+      ...write,
+      endMs: write.dueMs + (write.dueMs < FAULT_MS ? 1 : 500),
+    }));
+    const { beforeFault } = analyse(observationOf('sentinel', { operations, writesPerSecond: 20_000 }));
+    expect([beforeFault!.writesPerSecond, beforeFault!.latency.at(-1)!.ms]).toEqual([20_000, 1]);
   });
 
   test('of throughput use the time of the outcome and begin before the fault', () => {

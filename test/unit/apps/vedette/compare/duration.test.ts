@@ -1,39 +1,24 @@
 /** The expected duration of a comparison. */
 import { expect, test } from 'vitest';
-import { expectedTrialsMs, formatEstimate } from '../../../../../src/apps/vedette/compare/duration.js';
-import type {
-  CompareSettings,
-  Fault,
-  NamedEngine,
-} from '../../../../../src/apps/vedette/compare/settings.js';
+import { expectedTrialMs, formatEstimate } from '../../../../../src/apps/vedette/compare/duration.js';
+import { settingsOf, type CompareFlags } from '../../../../../src/apps/vedette/compare/command.js';
+import { columnsOf } from '../../../../../src/apps/vedette/compare/settings.js';
 
-function settings(fault: Fault, trials: number, ...names: NamedEngine['name'][]): CompareSettings {
-  const engines = names.map((name) => ({ name, engine: name }));
-  const load = { downAfterMs: 1000, rate: 500, clients: 10 };
-  return {
-    fault,
-    trials,
-    ...load,
-    engines,
-    electionDelays: ['standard'],
-    variants: [],
-    comparesDurability: false,
-    hasTls: false,
-  };
+function estimates(flags: Partial<CompareFlags>): number[] {
+  const engines = [{ name: 'vedette', engine: 'vedette' }] as const;
+  const settings = { ...settingsOf({ rate: 500, clients: 10, engine: ['vedette'], ...flags }), engines };
+  return settings.faults.flatMap((fault) =>
+    columnsOf(settings).map((column) => expectedTrialMs(fault, column, settings)),
+  );
 }
 
-test('the estimate lists each trial with the duration of its topology', () => {
-  const [sentinel, cluster, ...more] = expectedTrialsMs(settings('kill', 2, 'vedette'));
-  expect(more).toEqual([sentinel, cluster]);
-  // Sentinels wait before they make the old master a replica.
-  expect(sentinel).toBeGreaterThan(cluster!);
+test('the estimate includes the time until sentinels make the old master a replica', () => {
+  const [sentinel, cluster] = estimates({});
+  expect(sentinel).toBeGreaterThan(cluster);
 });
 
-test('the estimate omits skipped columns and grows with the timeout', () => {
-  expect(expectedTrialsMs(settings('sentinel-kill', 3, 'vedette', 'stock'))).toHaveLength(6);
-  const [short] = expectedTrialsMs(settings('flap', 1, 'vedette'));
-  const [long] = expectedTrialsMs({ ...settings('flap', 1, 'vedette'), downAfterMs: 5000 });
-  expect(long! - short!).toBe(20_000);
+test('the estimate grows with the timeout', () => {
+  expect(estimates({ fault: ['flap'], downAfter: 5000 })[0] - estimates({ fault: ['flap'] })[0]).toBe(20_000);
 });
 
 test.each([

@@ -8,9 +8,8 @@ import type { Platform } from '../../../../../src/base/platform/platform.js';
 import { budgetOf } from '../../../../../src/apps/vedette/compare/budget.js';
 import { findEngines } from '../../../../../src/apps/vedette/compare/engines.js';
 import { identityOf } from '../../../../../src/apps/vedette/compare/figures.js';
-import { headlineOf } from '../../../../../src/apps/vedette/compare/headline.js';
 import { parseResults, resultsFileOf } from '../../../../../src/apps/vedette/compare/results-file.js';
-import { headingsOf } from '../../../../../src/apps/vedette/compare/table.js';
+import { scorecardOf } from '../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import type { EngineName } from '../../../../../src/apps/vedette/option-values.js';
 import { exampleResults, resultsOf } from '../../../../support/comparison.js';
 import { needs } from '../../../../support/programs.js';
@@ -103,6 +102,5 @@ test('a report tells several stock engines apart, also when it is read from its 
   const [column] = exampleResults().columns;
   const written = resultsOf(engines.map((engine) => ({ ...column, ...identityOf(engine) })));
   const results = parseResults(JSON.stringify(resultsFileOf(written)));
-  expect(headingsOf(results)).toEqual(['sentinel\nstock\nRedis 8.8.0', 'sentinel\nstock\nValkey 9.1.0']);
-  expect(headlineOf(results)).toMatch(/Sentinel Redis 8\.8\.0: .* Sentinel Valkey 9\.1\.0: /);
+  expect(scorecardOf(results).topologies).toEqual(['Redis 8.8.0 Sentinel', 'Valkey 9.1.0 Sentinel']);
 });

@@ -1,10 +1,9 @@
 /** The clients of `vedette compare` when a master is cut off together with half of them, in simulated time. */
 import { expect, test } from 'vitest';
 import { keySlot } from '../../../../../src/base/resp/key-slot.js';
-import { unavailableMs } from '../../../../../src/apps/vedette/compare/analysis.js';
-import { ClusterClient } from '../../../../../src/apps/vedette/compare/cluster-client.js';
-import { keyOf } from '../../../../../src/apps/vedette/compare/operations.js';
-import { Workload } from '../../../../../src/apps/vedette/compare/workload.js';
+import { unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
+import { ClusterClient } from '../../../../../src/apps/vedette/compare/workload/cluster-client.js';
+import { keyOf, Workload } from '../../../../../src/apps/vedette/compare/workload/workload.js';
 import { ClusterWorld, PORT } from '../../../../support/cluster-world.js';
 
 const LAST_SLOT_OF_FIRST = 5460;
@@ -35,7 +34,7 @@ test("clients on the majority's side write all keys after the failover, the othe
   await kept(cluster, Promise.all(clients.map((client) => client.open())));
 
   const platform = cluster.virtualWorld.createProcess('workload');
-  const workload = new Workload(platform, clients, 200);
+  const workload = new Workload(platform, clients, 200, () => 0);
   workload.start();
   cluster.advance(500);
   const faultMs = platform.clock.monotonicMs();
@@ -64,28 +63,27 @@ test("clients on the majority's side write all keys after the failover, the othe
   // The clients that were cut off could write nowhere during the cut, and everywhere afterwards.
   expect(windowOf((client) => !isNear(client), true)).not.toBeNull();
   expect(windowOf((client) => !isNear(client), false)).toBeGreaterThan(cutMs);
-  expect(workload.stallMs).toBeLessThanOrEqual(1);
 });
 
 test('reads and writes are spread evenly over all clients', () => {
   const cluster = new ClusterWorld();
   const platform = cluster.virtualWorld.createProcess('workload');
-  const counts = Array.from({ length: 10 }, () => ({ GET: 0, SET: 0 }));
+  const counts = Array.from({ length: 10 }, () => ({ GET: 0, APPEND: 0 }));
   const clients = counts.map((count) => ({
     command: (
       [name]: readonly string[],
-      callback: (answer: { kind: 'reply'; server: string; value: string }) => void,
+      callback: (answer: { kind: 'reply'; server: string; value: number }) => void,
     ) => {
-      count[name as 'GET' | 'SET']++;
-      callback({ kind: 'reply', server: 'a', value: 'OK' });
+      count[name as 'GET' | 'APPEND']++;
+      callback({ kind: 'reply', server: 'a', value: 7 });
     },
     close: () => undefined,
   }));
-  const workload = new Workload(platform, clients, 1000);
+  const workload = new Workload(platform, clients, 1000, () => 0);
   workload.start();
   cluster.advance(1000);
-  for (const { GET, SET } of counts) {
+  for (const { GET, APPEND } of counts) {
     expect(GET).toBeGreaterThan(15);
-    expect(SET).toBeGreaterThan(75);
+    expect(APPEND).toBeGreaterThan(75);
   }
 });

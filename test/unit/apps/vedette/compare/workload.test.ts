@@ -1,12 +1,14 @@
 /** Which writes count as acknowledged, and which reads as stale. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
-import { measureFullSpeed } from '../../../../../src/apps/vedette/compare/full-speed.js';
+import { measureFullSpeed } from '../../../../../src/apps/vedette/compare/workload/full-speed.js';
 import {
+  runsOf,
+  valueOf,
   Workload,
   type Answer,
   type WorkloadClient,
-} from '../../../../../src/apps/vedette/compare/workload.js';
+} from '../../../../../src/apps/vedette/compare/workload/workload.js';
 
 type Command = readonly [string, string, ...string[]];
 
@@ -18,7 +20,7 @@ function clientOf(answer: (args: Command) => Answer): WorkloadClient {
 /** Runs a workload of a hundred operations a second for two seconds. */
 function run(answer: (args: Command) => Answer): Workload {
   const world = new VirtualWorld({ seed: 1 });
-  const workload = new Workload(world.createProcess('workload'), [clientOf(answer)], 100);
+  const workload = new Workload(world.createProcess('workload'), [clientOf(answer)], 100, () => 0);
   workload.start();
   world.advance(2000);
   workload.stop();
@@ -41,7 +43,7 @@ test('a write with an error or without a reply is not acknowledged, and a read m
     if (name === 'GET') return reply(data.get(key) ?? null);
     if (++count % 2 === 0) return { kind: 'error', error: errors[count % errors.length]! };
     data.set(key, value!);
-    return reply('OK');
+    return reply(7);
   });
   const failed = workload.operations.filter(({ outcome }) => outcome.kind === 'failed');
   expect(failed.length).toBeGreaterThan(50);
@@ -50,7 +52,7 @@ test('a write with an error or without a reply is not acknowledged, and a read m
 });
 
 test('a read that misses an acknowledged write is stale', () => {
-  const workload = run(([name]) => reply(name === 'GET' ? null : 'OK'));
+  const workload = run(([name]) => reply(name === 'GET' ? null : 7));
   expect(staleReadsOf(workload)).toBe(workload.operations.filter(({ kind }) => kind === 'read').length);
 });
 
@@ -60,12 +62,12 @@ test('a read that misses a write without a reply is stale once another read has 
   let hidden = 0;
   let isFirst = true;
   const workload = run(([name, key, value]) => {
-    if (name === 'SET') {
+    if (name === 'APPEND') {
       data.set(key, value!);
       // One acknowledged write is needed before the workload reads.
       if (!isFirst) return { kind: 'error', error: 'UNCONFIRMED' };
       isFirst = false;
-      return reply('OK');
+      return reply(7);
     }
     if (key !== 'write:0' && read.has(key)) {
       hidden++;
@@ -85,7 +87,7 @@ test('the full speed counts the acknowledged writes of one second', async () => 
   let count = 0;
   const client: WorkloadClient = {
     command: (_, callback) => {
-      const answer: Answer = ++count % 3 === 0 ? { kind: 'error', error: 'UNCONFIRMED' } : reply('OK');
+      const answer: Answer = ++count % 3 === 0 ? { kind: 'error', error: 'UNCONFIRMED' } : reply(7);
       process.timers.after(10, () => callback(answer));
     },
     close: () => undefined,
@@ -95,4 +97,9 @@ test('the full speed counts the acknowledged writes of one second', async () => 
   // Ten writes are under way. Three of them take 40 ms, because the client waits 10 ms after an error, and two get OK.
   expect(await speed).toBeGreaterThan(450);
   expect(await speed).toBeLessThan(550);
+});
+
+test('the value of a key shows how often its write has run', () => {
+  const values = [null, valueOf(7), valueOf(7).repeat(2), valueOf(77)];
+  expect(values.map((value) => runsOf(7, value))).toEqual([0, 1, 2, 0]);
 });

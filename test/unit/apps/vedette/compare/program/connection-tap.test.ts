@@ -6,6 +6,7 @@ import { Traffic } from '../../../../../../src/apps/vedette/compare/program/traf
 const FACTS = new CommandFacts([
   ['set', -3, ['write'], 1],
   ['sadd', -3, ['write'], 1],
+  ['rpush', -3, ['write'], 1],
   ['flushall', -1, ['write'], 0],
   ['get', 2, ['readonly'], 1],
   ['eval', -3, ['noscript'], 0],
@@ -22,12 +23,12 @@ const marker = (number: number, shard = 0): string => `SETBIT vedette:acknowledg
 /** A key that ends with 1 is in the second shard. @param chunkBytes the size of the pieces in which data arrive */
 function connection(shard: number | null = 0, chunkBytes = Infinity) {
   const traffic = new Traffic({
-    facts: FACTS,
     shardCount: 2,
     shardOf: (key) => Number(key.endsWith('1')),
     nowMs: () => 0,
+    digestOf: (bytes) => bytes.toString('hex'),
   });
-  const tap = new ConnectionTap(traffic, { shard, server: () => 'server' });
+  const tap = new ConnectionTap(traffic, FACTS, { shard, server: 'server' });
   const through = (pass: (bytes: Buffer) => Buffer) => (text: string) => {
     let passed = '';
     for (let at = 0; at < text.length; at += chunkBytes)
@@ -36,7 +37,8 @@ function connection(shard: number | null = 0, chunkBytes = Infinity) {
   };
   const outcomes = (): string[] =>
     traffic.operations.map(
-      ({ kind, outcome }) => `${kind} ${outcome.kind === 'failed' ? outcome.error : 'ok'}`,
+      ({ kind, outcome }) =>
+        `${kind} ${outcome.kind === 'failed' ? outcome.error : outcome.kind === 'acknowledged' ? 'ok' : outcome.kind}`,
     );
   const send = through((bytes) => tap.fromClient(bytes));
   return { traffic, tap, outcomes, send, reply: through((bytes) => tap.toClient(bytes)) };
@@ -58,6 +60,47 @@ test.each([1, 2, 7, Infinity])(
     expect(traffic.writes.map(({ mayBeLost, isMarked }) => mayBeLost && isMarked)).toEqual([true, false]);
   },
 );
+
+test('a write is not acknowledged if the server dies before the reply to its marker', () => {
+  const { send, reply, tap, outcomes, traffic } = connection();
+  send(encoded('SET a 1'));
+  expect(reply('+OK\r\n')).toBe('');
+  expect(tap.unanswered()).toEqual([{ server: 'server', command: 'SET', sentMs: 0, isOperation: true }]);
+  tap.close();
+  expect(outcomes()).toEqual(['write NO_REPLY']);
+  expect(traffic.writes[0].mayBeLost).toBe(false);
+});
+
+test('in RESP3 the writes of a subscriber are checked too', () => {
+  const { send, reply, outcomes } = connection();
+  expect(send(encoded('HELLO 3', 'SUBSCRIBE a b', 'SET a 1'))).toContain(encoded(marker(0)));
+  const confirmation = '>3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n';
+  expect(reply(`%0\r\n${confirmation.repeat(2)}+OK\r\n:0\r\n`)).toBe(
+    `%0\r\n${confirmation.repeat(2)}+OK\r\n`,
+  );
+  expect(outcomes()).toEqual(['write ok']);
+});
+
+test('the library of the program and its requests for the master are recorded', () => {
+  const { send, traffic } = connection();
+  send(
+    encoded(
+      'CLIENT SETINFO LIB-VER 5.1.0',
+      'client setinfo lib-name ioredis',
+      'SENTINEL get-master-addr-by-name a',
+    ),
+  );
+  send(encoded('CLUSTER SLOTS', 'SENTINEL SENTINELS a', 'CLUSTER INFO'));
+  expect([...traffic.libraries.values()]).toEqual([{ name: 'ioredis', version: '5.1.0' }]);
+  expect(traffic.lookUpsMs).toHaveLength(2);
+});
+
+test('equal writes have the same digest, unless they may run twice', () => {
+  const { send, traffic } = connection();
+  send(encoded('RPUSH a 1', 'RPUSH a 2', 'MULTI', 'SET b 1', 'RPUSH a 1', 'EXEC', 'SET a 1'));
+  const [first, other, transaction, harmless] = traffic.writes.map(({ digest }) => digest);
+  expect([other === first, transaction === first, harmless]).toEqual([false, true, null]);
+});
 
 test('a transaction is one write, with its marker behind EXEC', () => {
   const { send, reply, outcomes } = connection();
@@ -95,7 +138,7 @@ test('a redirection is an error reply but no failure, and a command without a re
   reply('-MOVED 1 127.0.0.1:7000\r\n');
   tap.close();
   reply('+OK\r\n:0\r\n');
-  expect(outcomes()).toEqual(['write NO_REPLY']);
+  expect(outcomes()).toEqual(['read redirected', 'write NO_REPLY']);
   expect([...traffic.errorReplies.keys()]).toEqual(['MOVED']);
 });
 
@@ -107,7 +150,7 @@ test.each(['SUBSCRIBE a b', 'CLIENT REPLY OFF'])(
       encoded('SET a 1', marker(0), command, 'SET a 2'),
     );
     expect(reply('+OK\r\n:0\r\n:1\r\n:2\r\n')).toBe('+OK\r\n:1\r\n:2\r\n');
-    expect(traffic.unobservedWrites).toBe(1);
+    expect(traffic.unpairedWrites).toBe(1);
   },
 );
 

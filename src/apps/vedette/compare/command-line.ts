@@ -1,0 +1,19 @@
+/** Writes commands into a report, which is handed on. Pure. */
+
+/** The words as a shell takes them. */
+export function commandLineOf(words: readonly string[]): string {
+  return words
+    .map(withoutSecrets)
+    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(' ');
+}
+
+/** Hides the passwords in URLs, and the values of variables and options that are named like secrets. A `$VARIABLE` stays. */
+export function withoutSecrets(command: string): string {
+  return command
+    .replace(/(:\/\/[^\s:@/]*:)(?!\$)\S+@/g, '$1***@')
+    .replace(
+      /((?:\b\w*(?:pass|secret|token|_key)\w*=|--[\w-]*(?:pass|secret|token)[\w-]*[= ]))(?!"?\$)("[^"]*"|'[^']*'|\S+)/gi,
+      '$1***',
+    );
+}

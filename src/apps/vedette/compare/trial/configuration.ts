@@ -1,0 +1,100 @@
+/** What a trial makes of the user's configuration, and the list of all differences for the report. Pure. */
+import { linesWith } from '../../../topologies/configuration.js';
+import { guardSetting } from '../../../topologies/guards.js';
+import { CONTROL_USER, lastValue, type Words } from '../../../topologies/imported/access.js';
+import {
+  textOfLines,
+  type ImportedConfiguration,
+} from '../../../topologies/imported/imported-configuration.js';
+import { servedConfiguration } from '../../up/up-serve.js';
+import { identityOf, nameOfColumn } from '../figures.js';
+import { MARKER_PREFIX } from '../program/traffic.js';
+import { columnsOf, type Column, type CompareSettings } from '../settings.js';
+
+const GUARDS = 'data-loss-guards';
+
+/** Null without files. */
+export function configurationOf(
+  { engine: { imported }, variant }: Column,
+  { program }: Pick<CompareSettings, 'program'>,
+): ImportedConfiguration | null {
+  if (imported === undefined) return null;
+  const isKept = ([name]: Words): boolean => variant !== 'guarded' || name !== GUARDS;
+  const serverLines = imported.serverLines.filter(isKept);
+  return {
+    ...imported,
+    serverLines: program === undefined ? serverLines : allowingMarkers(serverLines),
+    sentinelLines: imported.sentinelLines.filter(isKept),
+  };
+}
+
+function allowingMarkers(lines: readonly Words[]): Words[] {
+  return lines
+    .filter(([name, command]) => name !== 'rename-command' || !/^setbit$/i.test(command))
+    .map((words) => (words[0] === 'user' ? [...words, `(+setbit ~${MARKER_PREFIX}*)`] : words));
+}
+
+/** Whether an acknowledged write can be in a file that is not synced yet. Snapshots are synced before they count. */
+export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): boolean {
+  const setting = (name: string): string | undefined =>
+    lastValue(imported?.serverLines ?? [], name)?.toLowerCase();
+  return (variant === 'served' || setting('appendonly') === 'yes') && setting('appendfsync') !== 'always';
+}
+
+/** Sentences about all that the members get differently from the user's files; none without files. */
+export function changesOf(settings: CompareSettings): string[] {
+  const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, program } = settings;
+  const columns = columnsOf(settings);
+  const imported = columns[0].engine.imported;
+  if (imported === undefined) return [];
+  const lacks = (name: string): boolean => lastValue(imported.serverLines, name) === undefined;
+  const has = (mode: Column['mode']): boolean =>
+    columns.some((each) => each.mode === mode && each.variant !== 'served');
+  const isOwn = (ms: number | null | undefined): boolean => !overridesTimeouts && typeof ms === 'number';
+  const changes: [applies: boolean, text: string][] = [
+    [has('sentinel') && !isOwn(imported.master?.downAfterMs), `down-after-milliseconds is ${downAfterMs}.`],
+    [has('cluster') && !isOwn(imported.nodeTimeoutMs), `cluster-node-timeout is ${nodeTimeoutMs}.`],
+    [lacks('save'), 'Without a save line, Sentinel and Cluster servers take no snapshots.'],
+    [lacks('repl-diskless-sync-delay'), 'repl-diskless-sync-delay is 0.'],
+    [true, `Each server and sentinel gets the user ${CONTROL_USER}, with a random password.`],
+    [program !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
+  ];
+  const all = [
+    ...columns.flatMap(({ engine }) => engine.imported?.notes ?? []),
+    ...changes.filter(([applies]) => applies).map(([, text]) => text),
+    ...columns.flatMap((column) => {
+      const own = ownChangesOf(column, settings, column.engine.imported ?? imported);
+      const name = nameOfColumn({ ...column, ...identityOf(column.engine) });
+      return own.length === 0 ? [] : [`${name}: ${own.join('; ')}.`];
+    }),
+  ];
+  return [...new Set(all)];
+}
+
+function ownChangesOf(column: Column, settings: CompareSettings, imported: ImportedConfiguration): string[] {
+  const { variant, mode, durability, electionDelay, engine } = column;
+  if (engine.name === 'stock') return [];
+  if (variant === 'served') {
+    const { managed } = servedConfiguration(imported);
+    return [
+      settings.overridesTimeouts ? `--down-after ${settings.downAfterMs}` : 'its default timeouts',
+      'an append-only file',
+      ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
+      ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
+    ];
+  }
+  const hasOwnGuards = variant !== 'guarded' && lastValue(imported.serverLines, GUARDS) !== undefined;
+  const given = guardSetting(
+    { hasGuards: variant === 'guarded' || settings.hasGuards === true, isDurable: durability === 'durable' },
+    'vedette',
+    textOfLines(imported.serverLines),
+  );
+  return [
+    ...(hasOwnGuards ? [] : linesWith(given)),
+    ...(durability === 'durable' ? ['min-replicas-to-acknowledge 1'] : []),
+    ...(electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
+    ...(variant === 'early' || variant === 'proxied'
+      ? [`${mode === 'cluster' ? 'cluster-' : ''}down-when-refused yes`]
+      : []),
+  ];
+}

@@ -1,0 +1,55 @@
+/** The raw observations of one trial. Times are monotonic milliseconds. */
+import type { Step } from '../../../../operations/monitoring/history/failovers.js';
+import type { CheckResult, Evidence, ProgramResult } from '../results.js';
+import type { Fault, Mode } from '../settings.js';
+import type { Operation, Unanswered } from './operations.js';
+
+export interface Observation extends LoadReport {
+  readonly mode: Mode;
+  readonly fault: Fault;
+  readonly operations: readonly Operation[];
+  readonly events: readonly TimedEvent[];
+  /** The master that the fault was applied to. */
+  readonly faulted: { readonly address: string; readonly shard: number };
+  readonly faultMs: number;
+  /** The time at which the trial knew of a new master; null if it saw none while the fault lasted. */
+  readonly failoverMs: number | null;
+  /** The end of the fault: killed processes were started again, cut links were restored. */
+  readonly repairMs: number;
+  /** The commands that were waiting for a reply at that time. */
+  readonly unanswered: readonly Unanswered[];
+  /** The time at which the servers were back, after a fault that needs no failover; null: never, or they were not away. */
+  readonly restoredMs: number | null;
+  /** The time at which all members ran, agreed and were synchronised again; null: not within the trial. */
+  readonly rejoinedMs: number | null;
+  /** The longest time for which the measuring process itself was blocked. */
+  readonly stallMs: number;
+  readonly blockingLines: readonly string[];
+  readonly check?: CheckResult;
+}
+
+/** What the clients know at the end of a trial. */
+export interface LoadReport extends Pick<Evidence, 'unchecked'> {
+  /** The time at which they stopped, or were asked to. */
+  readonly endMs: number;
+  /** Numbers of the writes that were acknowledged, but are missing after the recovery. */
+  readonly lostWrites: readonly number[];
+  /** Numbers of writes without a reply that a read returned, but that are missing after the recovery. */
+  readonly vanishedWrites?: readonly number[];
+  readonly repeats: { readonly count: number; readonly command?: string; readonly possible?: number };
+  /** The clients that the times are about, if the fault divides the clients. Default: all. */
+  readonly measuredClients?: ReadonlySet<number>;
+  /** Acknowledged writes per second at full speed before the fault. */
+  readonly writesPerSecond?: number;
+  /** Only if the user's program was the client. */
+  readonly program?: {
+    readonly result: ProgramResult;
+    /** The times at which it asked a sentinel for the master, or a node for the slots. */
+    readonly lookUpsMs: readonly number[];
+    /** Whether it has written through a proxy, and so had nobody to ask. */
+    readonly usesProxy: boolean;
+  };
+}
+
+/** A step with the name of its observer. */
+export type TimedEvent = Pick<Step, 'observer' | 'event' | 'master' | 'replica'> & { readonly atMs: number };

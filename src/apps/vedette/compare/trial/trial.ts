@@ -1,0 +1,299 @@
+/**
+ * Runs one trial: starts a topology and its clients, applies the fault, ends it, waits for the recovery, and checks the data. It only
+ * collects evidence, which `verdict/` judges.
+ */
+import { delay } from '../../../../base/platform/delay.js';
+import type { Platform, Timer } from '../../../../base/platform/platform.js';
+import { LabError } from '../../../topologies/errors.js';
+import { FaultNetwork } from '../../../topologies/fault-network.js';
+import { findBlockingLines, type Symptom } from '../../../topologies/imported/blocking-lines.js';
+import { VolatileDisk } from '../../../topologies/volatile-disk.js';
+import { electionRetryMs } from '../budget.js';
+import { needsFailover, timeoutMsOf } from '../settings.js';
+import { hasUnsyncedWrites } from './configuration.js';
+import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContext } from './faults.js';
+import type { Load, OpenLoad, TrialContext } from './load.js';
+import type { Observation, TimedEvent } from './observation.js';
+import { strandedAt, writtenTo, type Operation } from './operations.js';
+import { serverName, startSubject } from './subject.js';
+import { runUserCheck } from './user-check.js';
+
+/** Time before the fault. */
+export const WARM_UP_MS = 1000;
+/** The fault begins at a random moment in this time, because its effect depends on the time since the last ping. */
+export const FAULT_TIME_RANGE_MS = 1000;
+/** Time between the clients' move to the new master and the end of the fault. */
+export const AFTER_FAILOVER_MS = 1000;
+/** The clients continue for this time after they can write again, to show effects of the recovery. */
+export const AFTER_RECOVERY_MS = 1500;
+/** Time after twice the timeout in which an expected failover must happen, if the first election has a winner. */
+const FAILOVER_LIMIT_MS = 10_000;
+/** A trial also waits for so many further elections. Votes split easily when one of three sentinels is dead. */
+const REPEATED_ELECTIONS = 3;
+const REJOIN_LIMIT_MS = 60_000;
+const CHECK_INTERVAL_MS = 10;
+/** The members are asked for their roles so rarely that this does not slow the failover down. */
+const ROLES_INTERVAL_MS = 500;
+
+export interface Trial {
+  readonly observation: Observation;
+  /** The version that the servers report. */
+  readonly version: string;
+}
+
+/** @throws LabError, Interrupted; both after the topology has been closed */
+export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: OpenLoad): Promise<Trial> {
+  const { platform, fault, column, settings, interruption } = plan;
+  const disk = fault === 'power' && hasUnsyncedWrites(column) ? await VolatileDisk.open(platform) : null;
+  const hasRelays = needsNetwork(fault) || settings.program !== undefined;
+  try {
+    const subject = await startSubject(platform, column, settings, {
+      ...(hasRelays ? { network: new FaultNetwork(platform) } : {}),
+      ...(disk === null ? {} : { directory: disk.directory }),
+    });
+    const context = { ...plan, subject };
+    const trial = new RunningTrial(context, openLoad(context), disk);
+    try {
+      interruption.check();
+      // Valkey's `redis_version` is always 7.2.4.
+      const field = column.engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
+      const version = (await subject.masters[0]!.info(field, 'server')) ?? 'unknown';
+      return { observation: await interruption.unless(trial.observe()), version };
+    } finally {
+      await trial.close();
+    }
+  } finally {
+    await disk?.close();
+  }
+}
+
+class RunningTrial {
+  private readonly events: TimedEvent[] = [];
+  private readonly stalls: StallMeter;
+  private readonly timeoutMs: number;
+  private readonly blockingLines = new Set<string>();
+  private faulted = { address: '', shard: 0 };
+
+  constructor(
+    private readonly context: TrialContext,
+    private readonly load: Load,
+    private readonly disk: VolatileDisk | null,
+  ) {
+    const { platform, subject, settings, column } = context;
+    const { clock } = platform;
+    this.stalls = new StallMeter(platform);
+    this.timeoutMs = timeoutMsOf(settings, column.mode);
+    subject.observer.on('step', (step) => {
+      if (step.detail === null) return;
+      const atMs = step.timeMs + clock.monotonicMs() - clock.nowMs();
+      this.events.push({ ...step, atMs, observer: subject.observer.nameOf(step.observer) });
+    });
+  }
+
+  async observe(): Promise<Observation> {
+    const { load, timeoutMs, disk } = this;
+    const { platform, fault, column, settings, subject, interruption } = this.context;
+    const { control, observer } = subject;
+    await observer.start();
+    await load.start();
+    await delay(platform.timers, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
+    const shard = load.chooseShard();
+    const master = subject.masters[shard]!;
+    this.faulted = { address: serverName(master), shard };
+    await control.roles.noteMasters();
+    const { strandedClients } = load;
+    const faults: FaultContext = {
+      platform,
+      control,
+      master,
+      strandedClients,
+      timeoutMs,
+      disk,
+      interruption,
+    };
+
+    this.stalls.start();
+    const faultMs = this.nowMs();
+    await injectFault(fault, faults);
+    const injectedMs = this.nowMs();
+    const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);
+    // The return of the former master would hide a client that does not follow the failover.
+    if (failoverMs !== null) await this.waitForMove(failoverMs);
+    const [repairMs, unanswered] = [this.nowMs(), load.unanswered()];
+    await this.explain('writes', load.operations);
+    await endFault(faults);
+    const rejoinedMs = await this.waitForRecovery(failoverMs);
+    const stallMs = this.stalls.stop();
+    const report = await load.finish();
+    observer.stop();
+
+    const restored: Partial<Record<typeof fault, number | null>> = {
+      restart: injectedMs,
+      power: rejoinedMs,
+      'partition-client': repairMs,
+    };
+    return {
+      ...report,
+      mode: column.mode,
+      fault,
+      operations: load.operations,
+      events: this.events,
+      faulted: this.faulted,
+      faultMs,
+      failoverMs,
+      repairMs,
+      unanswered,
+      restoredMs: restored[fault] ?? null,
+      rejoinedMs,
+      stallMs,
+      blockingLines: [...this.blockingLines],
+      ...(settings.check === undefined ? {} : { check: await runUserCheck(this.context, settings.check) }),
+    };
+  }
+
+  async close(): Promise<void> {
+    const { subject } = this.context;
+    this.stalls.stop();
+    await this.load.close();
+    subject.observer.stop();
+    await subject.topology.close();
+  }
+
+  /** Resolves with the time at which a new master was known, or with null when the fault has lasted long enough without one. */
+  private async waitForFailover(faultMs: number): Promise<number | null> {
+    const { timeoutMs } = this;
+    const { fault, column, subject } = this.context;
+    let askedMs = faultMs;
+    const hasFailedOver = async (): Promise<boolean> => {
+      if (this.events.some(({ event, atMs }) => event === 'promoted' && atMs >= faultMs)) return true;
+      if (this.nowMs() - askedMs < ROLES_INTERVAL_MS) return false;
+      askedMs = this.nowMs();
+      // A member that is starting or stepping down may not answer.
+      const [successor] = await Promise.allSettled([subject.roles.successor()]);
+      return successor.status === 'fulfilled' && typeof successor.value !== 'string';
+    };
+    const within = async (limitMs: number): Promise<number | null> =>
+      (await this.until(limitMs, hasFailedOver)) ? this.nowMs() : null;
+    if (!needsFailover(fault)) return within(fault === 'flap' ? 0 : LASTING_TIMEOUTS * timeoutMs);
+    const failoverMs = await within(2 * timeoutMs + FAILOVER_LIMIT_MS);
+    if (failoverMs !== null || (await this.explain('failover'))) return failoverMs;
+    return within(FAILOVER_LIMIT_MS + REPEATED_ELECTIONS * electionRetryMs(column.mode, timeoutMs));
+  }
+
+  /** Waits until the clients write to the new master, and have given up or repeated all that they sent to the former one. */
+  private async waitForMove(failoverMs: number): Promise<void> {
+    const { load, faulted } = this;
+    const moved = new Set<string | undefined>();
+    let hasWritten = false;
+    const newOperations = this.follow(0);
+    await this.until(load.holdMs, () => {
+      for (const { kind, command, endMs, outcome } of newOperations()) {
+        if (outcome.kind !== 'acknowledged' || outcome.server === faulted.address || endMs < failoverMs)
+          continue;
+        if (kind === 'write') hasWritten = true;
+        moved.add(command);
+      }
+      return (
+        load.hasEnded || (hasWritten && strandedAt(faulted.address, load.unanswered(), moved).length === 0)
+      );
+    });
+    await delay(this.context.platform.timers, AFTER_FAILOVER_MS);
+  }
+
+  /** Resolves with the time at which the former master had rejoined, or with null if that was not within the trial. */
+  private async waitForRecovery(failoverMs: number | null): Promise<number | null> {
+    const { load, faulted } = this;
+    const { platform, settings, subject } = this.context;
+    const rejoin = (): Promise<number | null> =>
+      subject.waitReady(REJOIN_LIMIT_MS).then(
+        () => this.nowMs(),
+        (error: unknown) => {
+          if (error instanceof LabError && error.code === 'NOT_READY') return null;
+          throw error;
+        },
+      );
+    const writeAgain = async (): Promise<void> => {
+      const writers = new Set<number>();
+      const newOperations = this.follow(load.operations.length);
+      await this.until(load.holdMs, () => {
+        for (const operation of newOperations())
+          if (writtenTo(operation) !== null) writers.add(operation.client);
+        return load.hasEnded || writers.size >= load.clientCount;
+      });
+      await delay(platform.timers, AFTER_RECOVERY_MS);
+    };
+    const repairedAt = load.operations.length;
+    if (!settings.waitsForRejoin && failoverMs !== null) {
+      await writeAgain();
+      // Until the former master is a replica, it may acknowledge writes that are lost then.
+      if (!load.operations.slice(repairedAt).some((each) => writtenTo(each) === faulted.address)) return null;
+    }
+    const rejoinedMs = await rejoin();
+    await writeAgain();
+    return rejoinedMs;
+  }
+
+  /** Looks for lines of the user's files that explain the symptom. Resolves to whether there are any. */
+  private async explain(symptom: Symptom, operations: readonly Operation[] = []): Promise<boolean> {
+    const { column, subject } = this.context;
+    const errors = new Set(
+      operations.flatMap(({ outcome }) => (outcome.kind === 'failed' ? outcome.error : [])),
+    );
+    const { sources } = column.engine.imported ?? {};
+    const lines = await findBlockingLines(sources, subject.topology.members, symptom, [...errors].join(' '));
+    for (const line of lines) this.blockingLines.add(line);
+    return lines.length > 0;
+  }
+
+  /** Each call of the result returns the further operations on keys of the faulted master. */
+  private follow(from: number): () => Operation[] {
+    let seen = from;
+    return () => {
+      const { operations } = this.load;
+      return operations
+        .slice(seen, (seen = operations.length))
+        .filter(({ shard }) => shard === this.faulted.shard);
+    };
+  }
+
+  /** Resolves to false at the time limit. @throws Interrupted */
+  private async until(limitMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
+    const { platform, interruption } = this.context;
+    for (
+      const endMs = this.nowMs() + limitMs;
+      !(await condition());
+      await delay(platform.timers, CHECK_INTERVAL_MS)
+    ) {
+      interruption.check();
+      if (this.nowMs() >= endMs) return false;
+    }
+    return true;
+  }
+
+  private nowMs(): number {
+    return this.context.platform.clock.monotonicMs();
+  }
+}
+
+/** Measures the longest time for which this process is blocked, or gets no CPU. */
+class StallMeter {
+  private longestMs = 0;
+  private timer: Timer | null = null;
+
+  constructor(private readonly platform: Pick<Platform, 'clock' | 'timers'>) {}
+
+  start(): void {
+    const { clock, timers } = this.platform;
+    let lastMs = clock.monotonicMs();
+    this.timer = timers.every(CHECK_INTERVAL_MS, () => {
+      const nowMs = clock.monotonicMs();
+      this.longestMs = Math.max(this.longestMs, nowMs - lastMs - CHECK_INTERVAL_MS);
+      lastMs = nowMs;
+    });
+  }
+
+  stop(): number {
+    this.timer?.cancel();
+    return this.longestMs;
+  }
+}

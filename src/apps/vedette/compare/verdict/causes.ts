@@ -1,0 +1,180 @@
+/** Judges one trial by the limits, and gives the cause of each failure with the evidence for it. Pure. */
+import { pushAll } from '../../../../base/platform/arrays.js';
+import { counted } from '../../wrap.js';
+import { formatSeconds, uncheckedIn } from '../figures.js';
+import type { Loss, Stuck, TrialResult, Unchecked } from '../results.js';
+import type { Limits } from '../settings.js';
+import { sum } from '../statistics.js';
+
+/** The label of a cell, and the heading in a report. The order is that of a cell's findings: causes before their effects. */
+export const CAUSES = {
+  'no-failover': ['no failover', 'The servers did not get a new master'],
+  exited: ['exited', 'The program exited'],
+  refused: ['refused', 'The new master refused the writes'],
+  stuck: ['stuck', 'The client was stuck until the fault ended'],
+  'never-asked': ['never asked', 'The client never asked for the new master'],
+  'former-master': ['old master', 'The client kept writing to the former master'],
+  'empty-restart': ['emptied', 'The master restarted without its data'],
+  power: ['not on disk', 'Acknowledged writes were not on disk'],
+  unreplicated: ['lost', 'Writes were lost by asynchronous replication'],
+  lost: ['lost', 'Acknowledged writes were lost'],
+  repeated: ['ran twice', 'The client repeated a write that had run'],
+  unchecked: ['unchecked', 'Some writes could not be checked'],
+  check: ['check', 'Your check failed'],
+  'slow-servers': ['slow servers', 'The servers took too long'],
+  'slow-client': ['slow client', 'The client was slow to follow'],
+  errors: ['errors', 'Too many operations failed'],
+} as const satisfies Record<string, readonly [label: string, title: string]>;
+export type Cause = keyof typeof CAUSES;
+
+export interface Finding {
+  readonly cause: Cause;
+  /** Whole sentences. */
+  readonly evidence: string;
+  /** The end of the output of the program or the check. */
+  readonly output?: string;
+}
+
+const LOSSES: Readonly<Record<Loss, string>> = {
+  'former-master': 'that the former master had acknowledged after the promotion',
+  unreplicated: 'that the master had acknowledged before any promotion, and that the new master never got',
+  'empty-restart': 'when the master came back without them and its replicas copied it',
+  power: 'that no server had synced to its disk',
+};
+
+const UNCHECKED: Readonly<Record<Unchecked, string>> = {
+  unpaired: 'their connection had subscribed in RESP2, or used MONITOR or CLIENT REPLY',
+  refused: 'the server refused their markers',
+  evicted: 'the server may have evicted their markers',
+  keyless: 'they have no key, so their shard is not known',
+  unreadable: 'no master answered at the end of the trial',
+};
+
+/** Empty if the trial passes. */
+export function findingsOf(trial: TrialResult, limits: Limits): Finding[] {
+  const { writes, reads, check, evidence } = trial;
+  const { maxFailed = Infinity, maxRepeated = Infinity } = limits;
+  const outage = outageOf(trial);
+  const findings = [...outage, ...lossesOf(trial, limits)];
+  // An outage has no length of its own: it lasts as long as the fault is held.
+  if (outage.length === 0 || (trial.program?.hasExitedEarly === false && outage[0].cause === 'exited'))
+    pushAll(findings, slownessOf(trial, limits));
+  if ((writes.twice ?? 0) > maxRepeated) {
+    const example = evidence.repeatedCommand === undefined ? '' : `, such as ${evidence.repeatedCommand},`;
+    const text = `${counted(writes.twice!, 'write')}${example} ran without a reply, and ran again when the client sent the same bytes.`;
+    findings.push({ cause: 'repeated', evidence: text });
+  }
+  if (check !== undefined && check.exitStatus !== 0) {
+    const end = check.exitStatus === null ? 'did not end in time' : `exited with status ${check.exitStatus}`;
+    findings.push({ cause: 'check', evidence: `The command of --check ${end}.`, output: check.output });
+  }
+  const failed = writes.failed + reads.failed;
+  if (failed > maxFailed) {
+    const kinds = Object.entries(trial.errors).map(([code, count]) => `${count} ${code}`);
+    findings.push({
+      cause: 'errors',
+      evidence: `${counted(failed, 'operation')} failed (${kinds.join(', ')}); the limit is ${maxFailed}.`,
+    });
+  }
+  const order = Object.keys(CAUSES);
+  return findings.sort((a, b) => order.indexOf(a.cause) - order.indexOf(b.cause));
+}
+
+/** The failures that no limit excuses. */
+function outageOf(trial: TrialResult): Finding[] {
+  const { evidence, program, windowMs, repairAtMs } = trial;
+  const { serversMs, stuck, blockingLines } = evidence;
+  const findings: Finding[] = [];
+  const hasGivenUp = program?.hasExitedEarly === true && (windowMs === null || stuck !== null);
+  if (program !== undefined && (program.exitStatus || hasGivenUp)) {
+    const when = program.hasExitedEarly === false ? 'when it was asked to stop' : 'after the fault';
+    findings.push({
+      cause: 'exited',
+      evidence: `The program exited with status ${program.exitStatus} ${when}.`,
+      output: program.output,
+    });
+    if (program.hasExitedEarly !== false) return findings;
+  }
+  if (evidence.hasNoMaster) {
+    const text = [`No server became a working master in ${formatSeconds(repairAtMs)}.`, ...blockingLines];
+    findings.push({ cause: 'no-failover', evidence: text.join(' ') });
+  } else if (stuck !== null) {
+    const promoted =
+      stuck.state === 'refused' || serversMs === null
+        ? []
+        : [`The servers had a new master after ${formatSeconds(serversMs)}.`];
+    const cause = stuck.state === 'waiting' || stuck.state === 'silent' ? 'stuck' : stuck.state;
+    const text = [
+      ...promoted,
+      describeStuck(stuck, `the fault was ended after ${formatSeconds(repairAtMs)}`),
+      ...(cause === 'refused' ? blockingLines : []),
+    ];
+    findings.push({ cause, evidence: text.join(' ') });
+  } else if (windowMs === null) {
+    const text = ['The client never wrote again, although the fault had ended.', ...blockingLines];
+    findings.push({ cause: blockingLines.length > 0 ? 'refused' : 'stuck', evidence: text.join(' ') });
+  }
+  return findings;
+}
+
+function describeStuck({ state, detail, isPartial }: Stuck, end: string): string {
+  const subject = isPartial ? 'Other commands moved there, but one connection' : 'The client';
+  switch (state) {
+    case 'waiting':
+      return `${subject} was still waiting for the former master's reply to ${detail} when ${end}.`;
+    case 'former-master':
+      return isPartial
+        ? `${subject} kept writing to the former master, and got ${detail}.`
+        : `The client was still writing to the former master when ${end}.`;
+    case 'never-asked':
+      return `From then on the client neither asked for the master nor wrote to it, until ${end}.`;
+    case 'refused':
+      return `A new master was promoted, but the client's writes got ${detail} until ${end}.`;
+    case 'silent':
+      return `The client had not written to it when ${end}.`;
+  }
+}
+
+function lossesOf(trial: TrialResult, { maxLost = Infinity }: Limits): Finding[] {
+  const { lost } = trial.writes;
+  if (lost <= maxLost) {
+    const unchecked = uncheckedIn(trial);
+    return lost + unchecked <= maxLost
+      ? []
+      : [{ cause: 'unchecked', evidence: `${describeUnchecked(trial)} They count as lost.` }];
+  }
+  const limit = maxLost === 0 ? '' : ` The limit is ${maxLost} in all.`;
+  const known = Object.entries(trial.evidence.lost) as [Loss, number][];
+  const findings = known.map(([cause, count]): Finding => ({
+    cause,
+    evidence: `${lostWrites(count)} ${LOSSES[cause]}.${limit}`,
+  }));
+  const rest = lost - sum(known.map(([, count]) => count));
+  return rest === 0
+    ? findings
+    : [...findings, { cause: 'lost', evidence: `${lostWrites(rest)}; the results do not say how.${limit}` }];
+}
+
+function lostWrites(count: number): string {
+  return `${counted(count, 'write')} ${count === 1 ? 'was' : 'were'} lost`;
+}
+
+export function describeUnchecked(trial: TrialResult): string {
+  const reasons = (Object.keys(trial.evidence.unchecked) as Unchecked[]).map((reason) => UNCHECKED[reason]);
+  const because = reasons.length === 0 ? '' : `, because ${reasons.join(', or ')}`;
+  return `${counted(uncheckedIn(trial), 'write')} could not be checked${because}.`;
+}
+
+function slownessOf(
+  { windowMs, evidence: { serversMs, clientMs } }: TrialResult,
+  { maxPause = Infinity }: Limits,
+): Finding[] {
+  if (windowMs === null || windowMs <= maxPause) return [];
+  const pause = `No write was acknowledged for ${formatSeconds(windowMs)}; the limit is ${formatSeconds(maxPause)}.`;
+  if (serversMs === null)
+    return [{ cause: 'slow-servers', evidence: `${pause} No failover ended that pause.` }];
+  // The longest pause can also lie after the first write, or include the client's own interval.
+  const ownMs = Math.max(clientMs ?? 0, windowMs - serversMs);
+  const evidence = `${pause} The servers took ${formatSeconds(serversMs)}, and the client another ${formatSeconds(ownMs)}.`;
+  return [{ cause: serversMs > maxPause || serversMs > ownMs ? 'slow-servers' : 'slow-client', evidence }];
+}

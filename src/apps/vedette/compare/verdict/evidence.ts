@@ -1,0 +1,138 @@
+/** Derives from a trial's observations who was slow, what a stuck client did, and how each lost write was lost. Pure. */
+import type { Evidence, Loss, Stuck } from '../results.js';
+import { needsFailover } from '../settings.js';
+import { rounded } from '../statistics.js';
+import type { Observation } from '../trial/observation.js';
+import { NO_REPLY, PROXY, strandedAt, writtenTo, type Operation } from '../trial/operations.js';
+
+/** With these a master says that it cannot accept writes yet. */
+const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
+
+/** @param promotedMs the time of the promotion; null without one */
+export function evidenceOf(seen: Observation, promotedMs: number | null): Evidence {
+  const { fault, faulted, repairMs, measuredClients, repeats } = seen;
+  const affected = seen.operations.filter(
+    ({ shard, client, endMs }) =>
+      shard === faulted.shard && (measuredClients?.has(client) ?? true) && endMs <= seen.endMs,
+  );
+  // A failover after the end of the fault is one that a client did not have to follow in time.
+  const failoverMs = promotedMs !== null && promotedMs < repairMs ? promotedMs : null;
+  const hasNoMaster = needsFailover(fault)
+    ? failoverMs === null
+    : fault === 'power' && seen.restoredMs === null;
+  return {
+    ...(hasNoMaster ? { serversMs: null, clientMs: null } : timesOf(seen, affected, failoverMs)),
+    hasNoMaster,
+    stuck: failoverMs === null || seen.failoverMs === null ? null : stuckOf(seen, affected, failoverMs),
+    lost: lossesOf(seen, promotedMs),
+    unchecked: seen.unchecked,
+    maybeRepeated: repeats.possible ?? 0,
+    ...(repeats.command === undefined ? {} : { repeatedCommand: repeats.command }),
+    blockingLines: seen.blockingLines,
+  };
+}
+
+function timesOf(
+  { fault, faultMs, faulted, restoredMs, repairMs }: Observation,
+  operations: readonly Operation[],
+  promotedMs: number | null,
+): Pick<Evidence, 'serversMs' | 'clientMs'> {
+  const backMs = promotedMs ?? restoredMs;
+  if (backMs === null) return { serversMs: null, clientMs: null };
+  // After a power failure the masters accept writes before the whole topology is ready.
+  const fromMs = fault === 'power' ? repairMs : backMs;
+  const isResumed = (each: Operation): boolean =>
+    writtenTo(each) !== null &&
+    (promotedMs === null
+      ? each.endMs >= fromMs
+      : each.endMs >= faultMs && writtenTo(each) !== faulted.address);
+  const resumedMs = operations.find(isResumed)?.endMs ?? Infinity;
+  const refusal = operations.findLast(
+    ({ outcome, endMs }) =>
+      outcome.kind === 'failed' &&
+      NOT_READY.includes(outcome.error) &&
+      endMs < resumedMs &&
+      (promotedMs === null || outcome.server !== faulted.address),
+  );
+  // A client may write before the observer hears of the promotion.
+  const readyMs = Math.min(resumedMs, Math.max(backMs, refusal?.endMs ?? 0));
+  return {
+    serversMs: rounded(readyMs - faultMs),
+    clientMs: resumedMs === Infinity ? null : rounded(resumedMs - readyMs),
+  };
+}
+
+function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs: number): Stuck | null {
+  const { faulted, faultMs, repairMs, unanswered, program } = seen;
+  const isFormer = ({ outcome }: Operation): boolean => outcome.server === faulted.address;
+  const moved = operations.filter(
+    (each) => each.outcome.kind === 'acknowledged' && !isFormer(each) && each.endMs >= faultMs,
+  );
+  const movedInTime = moved.filter(({ endMs }) => endMs < repairMs);
+  // The second half of the wait shows the state in which the client has ended up.
+  const lateMs = (promotedMs + repairMs) / 2;
+  const overdue = unanswered.filter(({ sentMs }) => sentMs < lateMs);
+  if (movedInTime.some(({ kind }) => kind === 'write')) {
+    const [stranded] = strandedAt(faulted.address, unanswered, commandsOf(movedInTime)).filter((each) =>
+      overdue.includes(each),
+    );
+    if (stranded !== undefined) return { state: 'waiting', detail: stranded.command, isPartial: true };
+    const everMoved = commandsOf(moved);
+    const refused = operations.filter(
+      (each) => isFormer(each) && errorOf(each) === 'READONLY' && !everMoved.has(each.command),
+    );
+    return refused.length > 1 ? { state: 'former-master', detail: 'READONLY', isPartial: true } : null;
+  }
+  const late = operations.filter(
+    ({ kind, endMs }) => kind === 'write' && endMs >= lateMs && endMs < repairMs,
+  );
+  if (late.some((each) => writtenTo(each) === faulted.address)) return { state: 'former-master' };
+  const refusal = late.findLast(
+    (each) =>
+      !isFormer(each) &&
+      each.outcome.server !== undefined &&
+      ![NO_REPLY, 'MOVED'].includes(errorOf(each) ?? NO_REPLY),
+  );
+  // The built-in clients do not record where an error came from.
+  const error =
+    refusal === undefined
+      ? late.map(errorOf).findLast((code) => code === 'NOREPLICAS' && program === undefined)
+      : errorOf(refusal);
+  if (typeof error === 'string') return { state: 'refused', detail: error };
+  const waiting = overdue.find(({ server }) => server === faulted.address || server === PROXY);
+  if (waiting !== undefined) return { state: 'waiting', detail: waiting.command };
+  const hasAsked = program?.lookUpsMs.some((atMs) => atMs >= promotedMs && atMs < repairMs) ?? true;
+  return { state: !hasAsked && program?.usesProxy === false ? 'never-asked' : 'silent' };
+}
+
+function lossesOf(
+  { operations, lostWrites, fault, faulted, repairMs, restoredMs }: Observation,
+  promotedMs: number | null,
+): Evidence['lost'] {
+  const lost = new Set(lostWrites);
+  const counts: Partial<Record<Loss, number>> = {};
+  // A replica that has copied an empty master may still be promoted. The loss of the very first write shows that it had.
+  const first = operations.find((each) => each.shard === faulted.shard && writtenTo(each) !== null);
+  const isEmptied = fault === 'restart' && (promotedMs === null || lost.has(first?.number ?? -1));
+  const wayOf = (write: Operation): Loss => {
+    if (fault === 'power' && write.endMs < repairMs) return 'power';
+    if (write.shard !== faulted.shard) return 'unreplicated';
+    if (isEmptied && write.dueMs < (restoredMs ?? 0)) return 'empty-restart';
+    const isFormer = [faulted.address, PROXY].includes(writtenTo(write)!);
+    return isFormer && write.endMs > (promotedMs ?? Infinity) ? 'former-master' : 'unreplicated';
+  };
+  for (const write of operations) {
+    if (writtenTo(write) === null || !lost.has(write.number)) continue;
+    const way = wayOf(write);
+    counts[way] = (counts[way] ?? 0) + 1;
+  }
+  return counts;
+}
+
+function commandsOf(operations: readonly Operation[]): Set<string | undefined> {
+  return new Set(operations.map(({ command }) => command));
+}
+
+function errorOf({ outcome }: Operation): string | null {
+  return outcome.kind === 'acknowledged' ? null : outcome.error;
+}

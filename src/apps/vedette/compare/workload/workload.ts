@@ -1,0 +1,154 @@
+/**
+ * An open-loop workload: operations are due at fixed times, regardless of earlier results, and their latency
+ * counts from that time. A client that waits for each reply would send nothing while the master is down, and its
+ * figures would hide the outage (coordinated omission).
+ */
+import type { Platform, Timer } from '../../../../base/platform/platform.js';
+import type { Operation, Outcome } from '../trial/operations.js';
+
+/** The outcome of a command: the server and its reply, or the code of an error. */
+export type Answer =
+  | { readonly kind: 'reply'; readonly server: string; readonly value: unknown }
+  | { readonly kind: 'error'; readonly error: string };
+
+/** One client with its connections. It tries each command once. */
+export interface WorkloadClient {
+  command(args: readonly [string, string, ...string[]], callback: (answer: Answer) => void): void;
+  close(): void;
+}
+
+/** Interval between two checks for operations that are due. */
+const TICK_MS = 1;
+/** One operation in this number is a read. */
+const READ_EVERY = 5;
+/** A read looks for one of this number of latest writes: in turn for an acknowledged one, and for any one. */
+const READ_WINDOW = 500;
+
+/** Each key is unique, and the keys are spread over all slots. */
+export function keyOf(number: number): string {
+  return `write:${number}`;
+}
+
+export function valueOf(number: number): string {
+  return `value ${number}`;
+}
+
+/** How often a write has taken effect. It is an APPEND, so each run leaves its value once. */
+export function runsOf(number: number, value: unknown): number {
+  const once = valueOf(number);
+  if (typeof value !== 'string') return 0;
+  const runs = Math.floor(value.length / once.length);
+  return value === once.repeat(runs) ? runs : 0;
+}
+
+export class Workload {
+  readonly operations: Operation[] = [];
+  /** The numbers of the acknowledged writes, in that order. */
+  readonly acknowledged: number[] = [];
+  /** The writes that some client knows to be done: they were acknowledged, or a read returned them. No later read may miss them. */
+  readonly known = new Set<number>();
+  private timer: Timer | null = null;
+  private startMs = 0;
+  private issued = 0;
+  private writes = 0;
+  private reads = 0;
+  private unanswered = 0;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>,
+    private readonly clients: readonly WorkloadClient[],
+    private readonly ratePerSecond: number,
+    private readonly shardOf: (key: string) => number,
+  ) {}
+
+  /** Operations without an outcome yet. */
+  get pendingCount(): number {
+    return this.unanswered;
+  }
+
+  start(): void {
+    this.startMs = this.platform.clock.monotonicMs();
+    this.timer = this.platform.timers.every(TICK_MS, () => this.issueDue());
+  }
+
+  /** Sends no further operations. Pending ones still get their outcome. */
+  stop(): void {
+    this.timer?.cancel();
+  }
+
+  private issueDue(): void {
+    const nowMs = this.platform.clock.monotonicMs();
+    for (;;) {
+      const dueMs = this.startMs + (this.issued * 1000) / this.ratePerSecond;
+      if (dueMs > nowMs) return;
+      const client = this.nextClient();
+      const isRead = this.issued % READ_EVERY === READ_EVERY - 1 && this.acknowledged.length > 0;
+      this.issued++;
+      if (isRead) this.read(client, dueMs);
+      else this.write(client, dueMs);
+    }
+  }
+
+  /**
+   * Uses all clients in turn. Each round begins with the next client, so that the reads are spread over all clients.
+   */
+  private nextClient(): number {
+    const round = Math.floor(this.issued / this.clients.length);
+    return (this.issued + round) % this.clients.length;
+  }
+
+  private write(client: number, dueMs: number): void {
+    const number = this.writes++;
+    this.send(
+      ['APPEND', keyOf(number), valueOf(number)],
+      { kind: 'write', number, client, dueMs },
+      (value) => {
+        if (typeof value === 'number') {
+          this.acknowledged.push(number);
+          this.known.add(number);
+        }
+        return false;
+      },
+    );
+  }
+
+  private read(client: number, dueMs: number): void {
+    const number = this.reads++ % 2 === 0 ? this.latest(this.acknowledged) : this.latestOfAll();
+    const isKnown = this.known.has(number);
+    this.send(['GET', keyOf(number)], { kind: 'read', number, client, dueMs }, (value) => {
+      const isThere = runsOf(number, value) > 0;
+      if (isThere) this.known.add(number);
+      return isKnown && !isThere;
+    });
+  }
+
+  private latest(numbers: readonly number[]): number {
+    return numbers[numbers.length - 1 - this.platform.random.integer(Math.min(READ_WINDOW, numbers.length))]!;
+  }
+
+  /** One of the latest writes, whether it has a reply or not. */
+  private latestOfAll(): number {
+    return this.writes - 1 - this.platform.random.integer(Math.min(READ_WINDOW, this.writes));
+  }
+
+  private send(
+    args: readonly [string, string, ...string[]],
+    operation: Omit<Operation, 'shard' | 'endMs' | 'outcome'>,
+    isStale: (value: unknown) => boolean,
+  ): void {
+    this.unanswered++;
+    this.clients[operation.client]!.command(args, (answer) => {
+      this.unanswered--;
+      const outcome: Outcome =
+        answer.kind === 'error'
+          ? { kind: 'failed', error: answer.error }
+          : { kind: 'acknowledged', server: answer.server, isStale: isStale(answer.value) };
+      this.operations.push({
+        ...operation,
+        shard: this.shardOf(args[1]),
+        endMs: this.platform.clock.monotonicMs(),
+        outcome,
+      });
+    });
+  }
+}

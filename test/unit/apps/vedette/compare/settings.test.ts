@@ -1,0 +1,62 @@
+/** The faults and columns that the options of `vedette compare` give. */
+import { expect, test } from 'vitest';
+import { budgetOf, totalOf } from '../../../../../src/apps/vedette/compare/budget.js';
+import { settingsOf, type CompareFlags } from '../../../../../src/apps/vedette/compare/command.js';
+import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/figures.js';
+import {
+  columnsOf,
+  STANDARD_FAULTS,
+  type CompareSettings,
+} from '../../../../../src/apps/vedette/compare/settings.js';
+
+function settingsFor(flags: Partial<CompareFlags>): CompareSettings {
+  const engine = (flags.engine ?? ['vedette']) as readonly ('vedette' | 'stock')[];
+  const engines = engine.map((name) => ({ name, engine: name }));
+  return { ...settingsOf({ rate: 500, clients: 10, ...flags, engine }), engines };
+}
+
+const OWN = 'guarded Sentinel, guarded Cluster, vedette serve';
+
+test.each<[Partial<CompareFlags>, string]>([
+  [{}, `Sentinel, Cluster, fast Cluster, ${OWN}`],
+  [{ exec: 'app' }, `Sentinel, Cluster, ${OWN}`],
+  [{ fault: ['kill', 'pause'], fast: true }, `Sentinel, Cluster, early Sentinel, early Cluster, ${OWN}`],
+  [{ guards: true, electionDelay: ['fast'] }, 'Sentinel, fast Cluster, vedette serve'],
+  [
+    { engine: ['stock'], proxy: true },
+    'Redis Sentinel, proxied Redis Sentinel, Redis Cluster, proxied Redis Cluster',
+  ],
+  [
+    { engine: ['vedette', 'stock'], topology: ['sentinel', 'serve'] },
+    'Sentinel, vedette serve, Redis Sentinel',
+  ],
+  [{ durable: true }, 'plain Sentinel, durable Sentinel, plain Cluster, durable Cluster'],
+])('the options %j give the columns %s', (flags, names) => {
+  const columns = columnsOf(settingsFor(flags));
+  expect(columns.map((each) => nameOfColumn({ ...each, ...identityOf(each.engine) })).join(', ')).toBe(names);
+});
+
+test.each<[Partial<CompareFlags>, Partial<CompareSettings>]>([
+  [{}, { faults: ['kill'], trials: 10 }],
+  [{ exec: 'app' }, { faults: STANDARD_FAULTS, trials: 1 }],
+  [
+    { exec: 'app', topology: ['sentinel'] },
+    { faults: ['kill'], trials: 3 },
+  ],
+])('the options %j give %j', (flags, expected) => {
+  expect(settingsFor(flags)).toMatchObject(expected);
+});
+
+test('--durable refuses stock servers, which have one mode only', () => {
+  expect(() => settingsFor({ durable: true, engine: ['stock'] })).toThrow(/only one/);
+});
+
+test('the budget has the steps that the fault needs', () => {
+  const [sentinel, cluster, fast] = columnsOf(settingsFor({}));
+  expect([cluster, fast].map((column) => totalOf(budgetOf(column, 'kill', 1000)).fromMs)).toEqual([
+    1500, 1000,
+  ]);
+  expect(budgetOf(sentinel, 'manual', 1000).map(({ step }) => step)).toEqual(['promotion', 'discovery']);
+  expect(budgetOf(sentinel, 'restart', 1000)).toEqual([]);
+  expect(budgetOf({ ...sentinel, durability: 'durable' }, 'restart', 1000)).toHaveLength(5);
+});
