@@ -91,7 +91,7 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
     const line = lastLine(sources.server, name) ?? lastLine(sources.server, name.replace('replica', 'slave'));
     return line !== undefined && isBlocking(toLowerAscii(line.words[1] ?? '')) ? line : undefined;
   };
-  for (const denial of signs.denials) blame(...deniedBy(sources, denial));
+  for (const [line, why] of signs.denials.map((denial) => deniedBy(sources, denial))) blame(line, why);
   for (const command of sentinels === null ? [] : SENTINEL_COMMANDS[symptom]) {
     const isTold = sources.sentinel.some(
       ({ words }) => words[1] === 'rename-command' && toLowerAscii(words[3] ?? '') === command,

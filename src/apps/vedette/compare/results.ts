@@ -135,7 +135,7 @@ export interface Evidence {
   readonly clientMs: number | null;
   /** The servers needed a new master, and got none while the fault lasted. */
   readonly hasNoMaster: boolean;
-  /** Null if the client followed the failover while the fault lasted, or if there was none. */
+  /** Null if the client followed the failover while the fault lasted, or resumed all its writes without one. */
   readonly stuck: Stuck | null;
   /** The lost writes by the way in which they were lost. */
   readonly lost: Readonly<Partial<Record<Loss, number>>>;
@@ -159,7 +159,7 @@ export interface Stuck {
    * - `silent`: none of these.
    */
   readonly state: 'waiting' | 'former-master' | 'never-asked' | 'refused' | 'silent';
-  /** The command for which it waited, or the code of the error that it got. */
+  /** The command for which it waited or that it stopped sending, or the code of the error that it got. */
   readonly detail?: string;
   /** Its other commands did reach the new master. */
   readonly isPartial?: true;

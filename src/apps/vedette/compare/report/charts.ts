@@ -22,6 +22,7 @@ const BEFORE_FAULT_MS = 1000;
 const SINCE_FAULT = { display: true, text: 'seconds since the fault' };
 /** A rate from fewer operations than this jumps with each single one. */
 const MIN_OPERATIONS_PER_STEP = 12;
+const MAX_STEPS = 80;
 const STEPS_MS = [50, 100, 250, 500, 1000];
 
 type Span = readonly [fromMs: number, toMs: number] | null;
@@ -140,7 +141,14 @@ export function stepMsOf(columns: readonly ColumnResults[]): number {
         sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs),
     ),
   );
-  return STEPS_MS.find((ms) => ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP) ?? maxOf(STEPS_MS);
+  const longestMs = maxOf(
+    columns.flatMap(({ trials }) =>
+      trials.map(({ throughput }) => throughput.acknowledged.length * throughput.bucketMs),
+    ),
+  );
+  const isReadable = (ms: number): boolean =>
+    ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP && ms * MAX_STEPS >= longestMs;
+  return STEPS_MS.find(isReadable) ?? maxOf(STEPS_MS);
 }
 
 /** The median rate in each whole step that at least half of the trials have, at the middle of the step, in seconds. */

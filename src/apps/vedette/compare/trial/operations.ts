@@ -69,3 +69,21 @@ export function strandedAt(
       server === formerMaster && isOperation && !movedCommands.has(command) && !elsewhere.has(command),
   );
 }
+
+const REGULAR_PARTS = 3;
+const REGULAR_PART_MS = 330;
+
+/**
+ * The writes that a program has sent all through the last second before the fault. Each is expected again, because a consumer that
+ * keeps polling would otherwise hide a producer that has died.
+ */
+export function regularWrites(operations: readonly Operation[], faultMs: number): string[] {
+  const parts = new Map<string, Set<number>>();
+  for (const operation of operations) {
+    const { command, endMs } = operation;
+    const part = Math.floor((faultMs - endMs) / REGULAR_PART_MS);
+    if (command === undefined || writtenTo(operation) === null || part < 0 || part >= REGULAR_PARTS) continue;
+    parts.set(command, (parts.get(command) ?? new Set<number>()).add(part));
+  }
+  return [...parts].filter(([, seen]) => seen.size === REGULAR_PARTS).map(([command]) => command);
+}

@@ -14,7 +14,7 @@ import { hasUnsyncedWrites } from './configuration.js';
 import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContext } from './faults.js';
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
-import { strandedAt, writtenTo, type Operation } from './operations.js';
+import { regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
 import { serverName, startSubject } from './subject.js';
 import { runUserCheck } from './user-check.js';
 
@@ -73,6 +73,7 @@ class RunningTrial {
   private readonly timeoutMs: number;
   private readonly blockingLines = new Set<string>();
   private faulted = { address: '', shard: 0 };
+  private regular: readonly string[] = [];
 
   constructor(
     private readonly context: TrialContext,
@@ -116,6 +117,7 @@ class RunningTrial {
     const faultMs = this.nowMs();
     await injectFault(fault, faults);
     const injectedMs = this.nowMs();
+    this.regular = regularWrites(this.follow(0)(), faultMs);
     const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);
     // The return of the former master would hide a client that does not follow the failover.
     if (failoverMs !== null) await this.waitForMove(failoverMs);
@@ -193,8 +195,9 @@ class RunningTrial {
         if (kind === 'write') hasWritten = true;
         moved.add(command);
       }
+      const hasMoved = hasWritten && this.regular.every((command) => moved.has(command));
       return (
-        load.hasEnded || (hasWritten && strandedAt(faulted.address, load.unanswered(), moved).length === 0)
+        load.hasEnded || (hasMoved && strandedAt(faulted.address, load.unanswered(), moved).length === 0)
       );
     });
     await delay(this.context.platform.timers, AFTER_FAILOVER_MS);
@@ -214,11 +217,15 @@ class RunningTrial {
       );
     const writeAgain = async (): Promise<void> => {
       const writers = new Set<number>();
+      // After a failover they have had their time.
+      const missing = new Set<string | undefined>(failoverMs === null ? this.regular : []);
       const newOperations = this.follow(load.operations.length);
       await this.until(load.holdMs, () => {
-        for (const operation of newOperations())
-          if (writtenTo(operation) !== null) writers.add(operation.client);
-        return load.hasEnded || writers.size >= load.clientCount;
+        for (const { client, command } of newOperations().filter((each) => writtenTo(each) !== null)) {
+          writers.add(client);
+          missing.delete(command);
+        }
+        return load.hasEnded || (writers.size >= load.clientCount && missing.size === 0);
       });
       await delay(platform.timers, AFTER_RECOVERY_MS);
     };

@@ -13,6 +13,7 @@ export async function runUserCheck(
   command: string,
 ): Promise<CheckResult> {
   const [master = subject.masters[0]!] = await subject.roles.masters();
+  interruption.check();
   const variables = { ...subject.variables(master), VEDETTE_FAULT: fault };
   const check = new RunningProgram(platform, command, variables, subject.topology);
   try {

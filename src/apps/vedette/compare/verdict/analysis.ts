@@ -5,7 +5,7 @@ import type { LatencyPoint, PhaseMark, Throughput, TrialResult } from '../result
 import { needsFailover } from '../settings.js';
 import { rounded } from '../statistics.js';
 import type { Observation } from '../trial/observation.js';
-import { PROXY, writtenTo, type Operation } from '../trial/operations.js';
+import { PROXY, regularWrites, writtenTo, type Operation } from '../trial/operations.js';
 import { evidenceOf } from './evidence.js';
 import { phasesOf, promotionsIn } from './phases.js';
 
@@ -112,7 +112,7 @@ export function unavailableMs(
 
 /**
  * Like {@link unavailableMs} for the user's program. It may end before the fault does, and it sends nothing while it hangs, so the
- * time until its end counts.
+ * time until its end counts. So does the pause of each regular write.
  */
 function programPauseMs(
   writes: readonly Operation[],
@@ -131,7 +131,11 @@ function programPauseMs(
   );
   if (!hasRecovered) return null;
   const times = [...acknowledged.map((write) => write.endMs), endMs].sort((a, b) => a - b);
-  return longestGapMs(times, faultMs);
+  const timesOf = (command: string): number[] =>
+    acknowledged.filter((write) => write.command === command).map((write) => write.endMs);
+  return maxOf(
+    [times, ...regularWrites(acknowledged, faultMs).map(timesOf)].map((each) => longestGapMs(each, faultMs)),
+  );
 }
 
 /** The longest time between two neighbours that ends after the fault. */

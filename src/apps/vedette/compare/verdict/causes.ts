@@ -55,7 +55,12 @@ export function findingsOf(trial: TrialResult, limits: Limits): Finding[] {
   const { writes, reads, check, evidence } = trial;
   const { maxFailed = Infinity, maxRepeated = Infinity } = limits;
   const outage = outageOf(trial);
-  const findings = [...outage, ...lossesOf(trial, limits)];
+  // A client that did not follow finds the former master when that returns, so this loss is an effect.
+  const root = outage.find(({ cause }) => cause === 'stuck' || cause === 'never-asked')?.cause;
+  const losses = lossesOf(trial, limits).map((loss) =>
+    loss.cause === 'former-master' ? { ...loss, cause: root ?? loss.cause } : loss,
+  );
+  const findings = [...outage, ...losses];
   // An outage has no length of its own: it lasts as long as the fault is held.
   if (outage.length === 0 || (trial.program?.hasExitedEarly === false && outage[0].cause === 'exited'))
     pushAll(findings, slownessOf(trial, limits));
@@ -100,7 +105,7 @@ function outageOf(trial: TrialResult): Finding[] {
     findings.push({ cause: 'no-failover', evidence: text.join(' ') });
   } else if (stuck !== null) {
     const promoted =
-      stuck.state === 'refused' || serversMs === null
+      stuck.state === 'refused' || serversMs === null || trial.promotions === 0
         ? []
         : [`The servers had a new master after ${formatSeconds(serversMs)}.`];
     const cause = stuck.state === 'waiting' || stuck.state === 'silent' ? 'stuck' : stuck.state;
@@ -124,14 +129,16 @@ function describeStuck({ state, detail, isPartial }: Stuck, end: string): string
       return `${subject} was still waiting for the former master's reply to ${detail} when ${end}.`;
     case 'former-master':
       return isPartial
-        ? `${subject} kept writing to the former master, and got ${detail}.`
+        ? `${subject} kept writing to the former master${detail === undefined ? '' : `, and got ${detail}`}.`
         : `The client was still writing to the former master when ${end}.`;
     case 'never-asked':
       return `From then on the client neither asked for the master nor wrote to it, until ${end}.`;
     case 'refused':
       return `A new master was promoted, but the client's writes got ${detail} until ${end}.`;
     case 'silent':
-      return `The client had not written to it when ${end}.`;
+      return isPartial
+        ? `Other writes resumed, but ${detail}, which the program had sent regularly before the fault, did not in time.`
+        : `The client had not written to it when ${end}.`;
   }
 }
 

@@ -3,7 +3,14 @@ import type { Evidence, Loss, Stuck } from '../results.js';
 import { needsFailover } from '../settings.js';
 import { rounded } from '../statistics.js';
 import type { Observation } from '../trial/observation.js';
-import { NO_REPLY, PROXY, strandedAt, writtenTo, type Operation } from '../trial/operations.js';
+import {
+  NO_REPLY,
+  PROXY,
+  regularWrites,
+  strandedAt,
+  writtenTo,
+  type Operation,
+} from '../trial/operations.js';
 
 /** With these a master says that it cannot accept writes yet. */
 const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
@@ -23,7 +30,10 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
   return {
     ...(hasNoMaster ? { serversMs: null, clientMs: null } : timesOf(seen, affected, failoverMs)),
     hasNoMaster,
-    stuck: failoverMs === null || seen.failoverMs === null ? null : stuckOf(seen, affected, failoverMs),
+    stuck:
+      failoverMs === null || seen.failoverMs === null
+        ? silentPartOf(seen, affected)
+        : stuckOf(seen, affected, failoverMs),
     lost: lossesOf(seen, promotedMs),
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
@@ -62,6 +72,19 @@ function timesOf(
   };
 }
 
+/** Without a failover: a regular write that has not resumed with the others when the master was back. */
+function silentPartOf(
+  { fault, faultMs, repairMs, restoredMs }: Observation,
+  operations: readonly Operation[],
+): Stuck | null {
+  const fromMs = fault === 'power' ? repairMs : (restoredMs ?? Infinity);
+  const resumed = commandsOf(operations.filter((each) => writtenTo(each) !== null && each.endMs >= fromMs));
+  const missing = regularWrites(operations, faultMs).find((command) => !resumed.has(command));
+  return resumed.size === 0 || missing === undefined
+    ? null
+    : { state: 'silent', detail: missing, isPartial: true };
+}
+
 function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs: number): Stuck | null {
   const { faulted, faultMs, repairMs, unanswered, program } = seen;
   const isFormer = ({ outcome }: Operation): boolean => outcome.server === faulted.address;
@@ -81,7 +104,20 @@ function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs
     const refused = operations.filter(
       (each) => isFormer(each) && errorOf(each) === 'READONLY' && !everMoved.has(each.command),
     );
-    return refused.length > 1 ? { state: 'former-master', detail: 'READONLY', isPartial: true } : null;
+    if (refused.length > 1) return { state: 'former-master', detail: 'READONLY', isPartial: true };
+    const inTime = commandsOf(movedInTime);
+    const missing = regularWrites(operations, faultMs).find((command) => !inTime.has(command));
+    if (missing === undefined) return null;
+    const staysBehind = operations.some(
+      (each) =>
+        each.command === missing &&
+        writtenTo(each) === faulted.address &&
+        each.endMs >= lateMs &&
+        each.endMs < repairMs,
+    );
+    return staysBehind
+      ? { state: 'former-master', isPartial: true }
+      : { state: 'silent', detail: missing, isPartial: true };
   }
   const late = operations.filter(
     ({ kind, endMs }) => kind === 'write' && endMs >= lateMs && endMs < repairMs,

@@ -19,7 +19,7 @@ export const REMEDIES = {
   guards:
     "Use Vedette's servers and sentinels with `data-loss-guards yes`, their default. They replace a master that comes back empty, and pause its writes for a planned failover.",
   fsync: 'Set `appendonly yes` and `appendfsync always`. `vedette serve` needs only the second one.',
-  reconnect: 'Catch connection errors and error replies in the program, and connect again.',
+  reconnect: 'Catch connection errors and error replies in every thread of the program, and connect again.',
   configuration: 'Change the line that is named above.',
   'failure-timeout':
     'Lower `down-after-milliseconds` or `cluster-node-timeout`, and measure it with `--down-after`. After a crash, `down-when-refused` skips the timeout; measure it with `--fast`.',
@@ -52,14 +52,12 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
   const isIsolated = fault === 'split-brain' || fault === 'partition-master';
   switch (cause) {
     case 'stuck':
-      return [stuck?.state === 'waiting' ? 'timeout' : 'discovery', ...proxy];
+      if (stuck?.state === 'waiting') return ['timeout', ...proxy];
+      return [stuck === null || stuck.isPartial ? 'reconnect' : 'discovery', ...proxy];
     case 'never-asked':
       return ['discovery', ...proxy];
     case 'former-master':
-      // A client that was released from its wait, or that knows one address, finds the former master when that returns.
-      if (stuck?.state === 'waiting') return ['timeout', ...proxy];
-      if (stuck !== null && (stuck.state !== 'former-master' || stuck.isPartial))
-        return ['discovery', ...proxy];
+      if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
       return [...(fault === 'manual' || fault === 'restart' ? guards : []), ...durable];
     case 'unreplicated':
       return [

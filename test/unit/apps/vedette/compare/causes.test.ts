@@ -85,6 +85,32 @@ test.each<[string, Partial<Observation>, string[], Limits?]>([
     { operations: writes((ms) => (ms < REPAIR_MS ? refusal(NEW, 'NOREPLICAS') : by(NEW))) },
     ['refused'],
   ],
+  [
+    'has a producer that dies, and a consumer that follows',
+    { operations: [...followed, ...writes(() => null, 'LPUSH')] },
+    ['stuck'],
+  ],
+  [
+    'has a producer that dies of a restart',
+    {
+      ...NO_FAILOVER,
+      fault: 'restart',
+      restoredMs: 1500,
+      operations: [...NO_FAILOVER.operations, ...writes(() => null, 'LPUSH')],
+    },
+    ['stuck'],
+  ],
+  [
+    'has sent a command only at its start',
+    { operations: [...followed, ...writes(() => null, 'LPUSH').slice(0, 50)] },
+    [],
+  ],
+  [
+    'has a producer that follows late',
+    { operations: [...followed, ...writes((ms) => (ms < 3500 ? null : by(NEW)), 'LPUSH')], repairMs: END_MS },
+    ['slow-client'],
+    { maxPause: 2000 },
+  ],
   ['writes through a proxy', { operations: writes((ms) => (ms < 2100 ? null : by(PROXY))) }, []],
   [
     'exits with 0 instead of following',
@@ -122,6 +148,13 @@ test.each<[string, Partial<Observation>, string[], Limits?]>([
   ['gets errors', { operations: writesAround(2100) }, ['errors'], { maxFailed: 109 }],
 ])('a program that %s', (_title, changes, causes, limits) => {
   expect(judge(changes, limits).map(({ cause }) => cause)).toEqual(causes);
+});
+
+test('the writes that a stuck program loses on the returned master belong to that cause', () => {
+  const operations = writes((ms) => (ms < REPAIR_MS ? null : by(OLD)));
+  const findings = judge({ operations, unanswered: waitingFor('INCR'), lostWrites: [300, 301] });
+  expect(findings.map(({ cause }) => cause)).toEqual(['stuck', 'stuck']);
+  expect(findings[1].evidence).toMatch(/2 writes were lost that the former master had acknowledged/);
 });
 
 test("the servers' time ends with the promotion, or with their last refusal", () => {
