@@ -12,8 +12,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { inspect, parseArgs, promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import { parseResults } from '../../dist/apps/vedette/compare/results-file.js';
+import { formatSettings } from '../../dist/apps/vedette/compare/verdict/client-settings.js';
 import { GLIDE, librariesIn, prepare } from './clients/libraries.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -45,15 +46,15 @@ async function measure({ library, topology, settings }, fault) {
     };
     const trial = ['--topology', topology, '--fault', fault, '--trials', '1', '--json', `${file}.json`];
     await run(VEDETTE, ['compare', ...trial, '--exec', library.command], { env }).catch((error) => {
-      // That is the status for a program that has crashed, which is a result.
+      // That is the status for a cell that fails, which is a result.
       if (error.code !== 2) throw error;
     });
-    const [{ windowMs, repairAtMs, writes, program }] = parseResults(readFileSync(`${file}.json`, 'utf8'))
+    const [{ windowMs, evidence, writes, program }] = parseResults(readFileSync(`${file}.json`, 'utf8'))
       .columns[0].trials;
     const errors = readFileSync(`${file}.errors`, 'utf8').split('\n').length - 1;
     const result = {
       windowMs,
-      repairAtMs,
+      isStuck: windowMs === null || evidence.stuck !== null,
       errors,
       lost: writes.lost,
       exitStatus: program.exitStatus,
@@ -67,9 +68,7 @@ async function measure({ library, topology, settings }, fault) {
   return result;
 }
 
-function cellOf({ windowMs, repairAtMs, errors, lost, exitStatus }) {
-  // The fault lasts a second longer than the pause of a client that follows the failover.
-  const isStuck = windowMs === null || windowMs > repairAtMs;
+function cellOf({ windowMs, isStuck, errors, lost, exitStatus }) {
   return [
     exitStatus ? '**crashed**' : isStuck ? '**stuck**' : `${(windowMs / 1000).toFixed(1)} s`,
     ...(errors === 0 ? [] : [`${errors} error${errors === 1 ? '' : 's'}`]),
@@ -115,10 +114,7 @@ const table = [
   '| library | connects to | settings | kill | partition |',
   '|---|---|---|---|---|',
   ...rows.map(({ library, topology, settings, results }) => {
-    const shown =
-      settings === null
-        ? 'defaults'
-        : `\`${inspect(settings, { depth: null, compact: true, breakLength: Infinity }).slice(2, -2)}\``;
+    const shown = settings === null ? 'defaults' : `\`${formatSettings(settings)}\``;
     return `| ${library.name} ${library.version.split('.', 2).join('.')} | ${TITLES[topology]} | ${shown} | ${results.map(cellOf).join(' | ')} |`;
   }),
 ].join('\n');

@@ -1,6 +1,6 @@
 /**
  * Measures large clusters of Vedette and of Redis, half of whose nodes are replicas: the time to form the cluster,
- * the messages and the processor time of idle nodes, and the time from the kill of a master to the first write on its
+ * the messages and the processor time of idle nodes, and the time from the kill of a master to the promotion of its
  * replica.
  *
  *   npm run bench -- cluster-scale [--nodes 30] [--engines vedette,stock] [--rounds 1] [--idle-seconds 20]
@@ -9,8 +9,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clusterInfo } from '../../dist/apps/topologies/cluster/cluster-readiness.js';
 import { startClusterTopology } from '../../dist/apps/topologies/cluster/cluster-topology.js';
-import { bytesOf, cpuNs, median, platform, printTable, readOptions, sum, using } from './support/harness.mjs';
-import { firstWrite, tagOf } from './support/write-probe.mjs';
+import {
+  bytesOf,
+  cpuNs,
+  median,
+  platform,
+  printTable,
+  readOptions,
+  sum,
+  until,
+  using,
+} from './support/harness.mjs';
 
 const options = readOptions({
   nodes: 30,
@@ -38,14 +47,14 @@ async function idleRates(nodes, [name, read]) {
   return { [name]: sum(rates) / rates.length, [`${name}, most`]: Math.max(...rates) };
 }
 
-/** Kills the first master. Resolves to the time until its replica accepts a write, minus the node timeout. */
+/** Kills the first master. Resolves to the time until its replica is promoted, minus the node timeout. */
 async function failover(cluster) {
   const [master] = cluster.nodes;
-  const key = `${await tagOf(master)}probe`;
-  const ports = (await cluster.replicasOf(master)).map(({ address }) => address.port);
+  const [replica] = await cluster.replicasOf(master);
   const faultAtMs = performance.now();
   await master.kill();
-  return (await firstWrite(ports, { key })).atMs - faultAtMs - nodeTimeoutMs;
+  await until(async () => (await replica.info('role', 'replication')) === 'master');
+  return performance.now() - faultAtMs - nodeTimeoutMs;
 }
 
 function trial(engine) {
@@ -56,7 +65,7 @@ function trial(engine) {
     const row = { engine, 'formed, s': (performance.now() - beganMs) / 1000 };
     await sleep(REST_MS);
     const rates = await Promise.all(Object.entries(COUNTERS).map((each) => idleRates(cluster.nodes, each)));
-    return Object.assign(row, ...rates, { 'first write, ms': await failover(cluster) });
+    return Object.assign(row, ...rates, { 'promoted, ms': await failover(cluster) });
   });
 }
 
@@ -69,6 +78,6 @@ if (ours.length > 0 && stock.length > 0) {
   rows.push({ engine: 'stock / ours', ...Object.fromEntries(Object.keys(COUNTERS).map(ratio)) });
 }
 printTable(
-  `${options.nodes} idle nodes, per node and second; the first write after a kill, minus the timeout`,
+  `${options.nodes} idle nodes, per node and second; the promotion after a kill, minus the timeout`,
   rows,
 );

@@ -14,9 +14,8 @@ import { oracleProgramPath } from '../../scripts/oracles.mjs';
 import { takeCensus } from './data-loss/census.mjs';
 import { Deployment } from './data-loss/deployment.mjs';
 import { restartMaster, SITUATIONS } from './data-loss/situations.mjs';
-import { inflict } from './support/failover-trials.mjs';
+import { measureKills } from './support/failovers.mjs';
 import { median, readOptions, using } from './support/harness.mjs';
-import { firstWrite } from './support/write-probe.mjs';
 
 const PAGE = new URL('../../docs/reference/data-loss.md', import.meta.url);
 const DOWN_AFTER_MS = 1000;
@@ -102,26 +101,13 @@ async function raceTable() {
   return markdown(['`repl-diskless-sync-delay`', 'restarts after which the group has every write'], rows);
 }
 
-function failoverMs(guards) {
-  const column = { ...COLUMNS.vedette, lines: [`data-loss-guards ${guards}`] };
-  return using(new Deployment(column), async (deployment) => {
-    const settings = { 'down-after-milliseconds': DOWN_AFTER_MS };
-    const [master, ...replicas] = await deployment.startGroup({ settings });
-    await deployment.write(master, 1000, replicas.length);
-    const faultAtMs = await inflict('kill', master);
-    const { atMs } = await firstWrite(replicas.map(({ address }) => address.port));
-    return Math.round(atMs - faultAtMs);
-  });
-}
-
 async function timeTable() {
-  const times = { yes: [], no: [] };
-  // The settings take turns, so that a change of the machine's load meets both.
-  for (let trial = 0; trial < options.trials; trial++)
-    for (const [guards, own] of Object.entries(times)) own.push(await failoverMs(guards));
+  const topology = ['sentinel', 'guarded-sentinel'];
+  const columns = await measureKills({ topology, trials: options.trials, downAfter: DOWN_AFTER_MS });
+  const [no, yes] = columns.map(({ trials }) => trials.map(({ windowMs }) => Math.round(windowMs)));
   return markdown(
     ['`data-loss-guards`', 'kills', '`down-after-milliseconds`', 'time without writes, median', 'range'],
-    Object.entries(times).map(([guards, own]) => [
+    Object.entries({ yes, no }).map(([guards, own]) => [
       `\`${guards}\``,
       own.length,
       DOWN_AFTER_MS,

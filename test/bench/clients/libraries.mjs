@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { MEASURED_LIBRARIES } from '../../../dist/apps/vedette/compare/verdict/client-settings.js';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const ROOT = join(HERE, '../../..');
@@ -12,64 +13,45 @@ const output = (program, ...args) => execFileSync(program, args, { encoding: 'ut
 const debianVersion = (name) =>
   /^(?:\d+:)?([\d.]+)/.exec(output('dpkg-query', '-W', '-f', '${Version}', name))[1];
 
-const IOREDIS = {
-  sentinel: { socketTimeout: 1000 },
-  cluster: { maxRedirections: 100, redisOptions: { socketTimeout: 1000 } },
-  proxy: null,
-};
-const NODE_REDIS_TIMEOUTS = {
-  defaults: { pingInterval: 500, socket: { socketTimeout: 1000, reconnectStrategy: 100 } },
-};
-const GLIDE_SETTINGS = {
-  cluster: { requestTimeout: 5000, periodicChecks: { duration_in_sec: 1 } },
-  proxy: { requestTimeout: 10_000 },
-};
+/** The settings are those that `vedette compare` recommends. */
+function topologiesOf(name, version, proxy = null) {
+  const known = MEASURED_LIBRARIES.filter((library) => library.name === name);
+  const library = known.find((each) => parseInt(each.version) === parseInt(version)) ?? known.at(-1);
+  const modes = ['sentinel', 'cluster'].filter((mode) => library?.[mode] !== undefined);
+  return { ...Object.fromEntries(modes.map((mode) => [mode, library[mode].settings ?? null])), proxy };
+}
 
 /**
  * The value of a topology is its settings, or null if only the defaults are run.
  * @param directory has GLIDE and the compiled program of Redigo
  */
 export function librariesIn(directory) {
-  const node = (name, module, topologies, from = ROOT) => ({
+  const library = (name, version, command, environment, proxySettings) => ({
     name,
-    version: JSON.parse(readFileSync(join(from, 'node_modules', module, 'package.json'), 'utf8')).version,
-    command: `"${process.execPath}" "${join(HERE, 'node.mjs')}"`,
-    environment: { CLIENT: module, CLIENT_DIRECTORY: from },
-    topologies,
-  });
-  const debian = (name, packageName, command, topologies) => ({
-    name,
-    version: debianVersion(packageName),
+    version,
     command,
-    environment: { CLIENT: name.toLowerCase() },
-    topologies,
+    environment,
+    topologies: topologiesOf(name, version, proxySettings),
   });
+  const node = (name, module, from = ROOT, proxySettings = null) => {
+    const { version } = JSON.parse(readFileSync(join(from, 'node_modules', module, 'package.json'), 'utf8'));
+    const command = `"${process.execPath}" "${join(HERE, 'node.mjs')}"`;
+    return library(name, version, command, { CLIENT: module, CLIENT_DIRECTORY: from }, proxySettings);
+  };
+  const debian = (name, packageName, command) =>
+    library(name, debianVersion(packageName), command, { CLIENT: name.toLowerCase() });
   const php = `php "${join(HERE, 'client.php')}"`;
-  const python = { socket_timeout: 1, socket_connect_timeout: 1 };
-  const predis = { parameters: { timeout: 1, read_write_timeout: 1 } };
   return [
-    node('ioredis', 'ioredis', IOREDIS),
-    node('iovalkey', 'iovalkey', IOREDIS),
-    node('node-redis', 'redis', { sentinel: null, cluster: NODE_REDIS_TIMEOUTS, proxy: null }),
-    node('node-redis', 'redis-6', {
-      sentinel: null,
-      cluster: { topologyRefreshOnReconnectionAttemptStrategy: 100, ...NODE_REDIS_TIMEOUTS },
-      proxy: null,
-    }),
-    node('Valkey GLIDE', GLIDE, GLIDE_SETTINGS, directory),
-    debian('redis-py', 'python3-redis', `/usr/bin/python3 "${join(HERE, 'client.py')}"`, {
-      sentinel: python,
-      cluster: python,
-      proxy: null,
-    }),
-    debian('redis-rb', 'ruby-redis', `ruby "${join(HERE, 'client.rb')}"`, {
-      sentinel: { timeout: 1 },
-      cluster: { timeout: 1 },
-      proxy: null,
-    }),
-    debian('Predis', 'php-predis', php, { sentinel: predis, cluster: predis, proxy: null }),
-    debian('phpredis', 'php-redis', php, { cluster: { timeout: 1, read_timeout: 1 }, proxy: null }),
-    debian('Redigo', 'golang-github-gomodule-redigo-dev', `"${join(directory, 'redigo')}"`, { proxy: null }),
+    node('ioredis', 'ioredis'),
+    node('iovalkey', 'iovalkey'),
+    node('node-redis', 'redis'),
+    node('node-redis', 'redis-6'),
+    node('Valkey GLIDE', GLIDE, directory, { requestTimeout: 10_000 }),
+    debian('redis-py', 'python3-redis', `/usr/bin/python3 "${join(HERE, 'client.py')}"`),
+    debian('redis-rb', 'ruby-redis', `ruby "${join(HERE, 'client.rb')}"`),
+    debian('Predis', 'php-predis', php),
+    debian('phpredis', 'php-redis', php),
+    debian('Redigo', 'golang-github-gomodule-redigo-dev', `"${join(directory, 'redigo')}"`),
   ];
 }
 

@@ -19,9 +19,9 @@ test('a benchmark gets its options, and has a help text', () => {
     status: 2,
     stderr: expect.stringContaining("'--wrong'"),
   });
-  expect(bench('failover', '--help').stdout).toContain('npm run bench -- failover [--trials');
+  expect(bench('headline', '--help').stdout).toContain('npm run bench -- headline [--kills');
 });
 
 test('an unknown name fails with the list', () => {
-  expect(bench('wrong')).toMatchObject({ status: 2, stderr: expect.stringContaining('  failover  ') });
+  expect(bench('wrong')).toMatchObject({ status: 2, stderr: expect.stringContaining('  headline  ') });
 });
