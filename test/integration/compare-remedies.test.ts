@@ -97,7 +97,7 @@ const CASES: readonly (readonly [Remedy, Cause, Setup, ...Setup[]])[] = [
   [
     'guards',
     'empty-restart',
-    { flags: `--topology sentinel ${RESTART}` },
+    { flags: `--topology sentinel ${RESTART}`, habits: { retryMs: 5000 } },
     { flags: `--topology guarded-sentinel ${RESTART}` },
   ],
   [

@@ -95,7 +95,11 @@ export function programOf(
   lookUpsMs: readonly number[] = [],
 ): Observation['program'] {
   const usual = { exitStatus: null, hasExitedEarly: false, errorReplies: {}, uncheckedWrites: 0 };
-  return { result: { ...usual, ...result }, lookUpsMs, usesProxy: false };
+  return {
+    result: { ...usual, ...result },
+    lookUps: lookUpsMs.map((atMs) => ({ server: 'sentinel', atMs })),
+    usesProxy: false,
+  };
 }
 
 export function columnOf(

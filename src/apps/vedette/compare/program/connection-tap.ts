@@ -117,7 +117,7 @@ export class ConnectionTap implements Tap {
     const start = toLowerAscii(args.slice(0, 2).join(' ').slice(0, READ_REPLY_BYTES));
     const isSubscription = SUBSCRIPTION.test(start);
     if (ENDS_PAIRING.test(start) || (isSubscription && !this.hasPushes)) this.isPaired = false;
-    if (LOOK_UP.test(start)) traffic.lookUpsMs.push(source.nowMs());
+    if (LOOK_UP.test(start)) traffic.lookUps.push({ server: this.endpoint.server, atMs: source.nowMs() });
     else if (start === 'client setinfo') this.noteLibrary(args);
     else if (/^hello [23]$/.test(start)) this.hasPushes = start.endsWith('3');
     const request = this.requestOf(args, frame);

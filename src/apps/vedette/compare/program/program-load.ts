@@ -135,7 +135,7 @@ class ProgramLoad implements Load {
       ...(hasExitedEarly || exitStatus ? { output } : {}),
     };
     const usesProxy = this.operations.some((each) => writtenTo(each) === PROXY);
-    return { ...checked, endMs: endMs!, program: { result, lookUpsMs: traffic.lookUpsMs, usesProxy } };
+    return { ...checked, endMs: endMs!, program: { result, lookUps: traffic.lookUps, usesProxy } };
   }
 
   async close(): Promise<void> {

@@ -5,7 +5,7 @@
  * its own number in a key of the same shard. A server replicates and logs the two together, so the write is lost if its bit is.
  */
 import type { Library } from '../results.js';
-import type { Operation } from '../trial/operations.js';
+import type { LookUp, Operation } from '../trial/operations.js';
 
 export const MARKER_PREFIX = 'vedette:acknowledged:';
 
@@ -41,8 +41,7 @@ export class Traffic {
   readonly markerKeys: readonly string[];
   /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
   unpairedWrites = 0;
-  /** The times at which the program asked for the master or the slots. */
-  readonly lookUpsMs: number[] = [];
+  readonly lookUps: LookUp[] = [];
   /** By name. */
   readonly libraries = new Map<string, Library>();
   private isStopped = false;

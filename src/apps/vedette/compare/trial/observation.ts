@@ -2,7 +2,7 @@
 import type { Step } from '../../../../operations/monitoring/history/failovers.js';
 import type { CheckResult, Evidence, ProgramResult } from '../results.js';
 import type { Fault, Mode } from '../settings.js';
-import type { Operation, Unanswered } from './operations.js';
+import type { LookUp, Operation, Unanswered } from './operations.js';
 
 export interface Observation extends LoadReport {
   readonly mode: Mode;
@@ -44,8 +44,7 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   /** Only if the user's program was the client. */
   readonly program?: {
     readonly result: ProgramResult;
-    /** The times at which it asked a sentinel for the master, or a node for the slots. */
-    readonly lookUpsMs: readonly number[];
+    readonly lookUps: readonly LookUp[];
     /** Whether it has written through a proxy, and so had nobody to ask. */
     readonly usesProxy: boolean;
   };

@@ -47,6 +47,12 @@ export interface Unanswered {
   readonly isOperation: boolean;
 }
 
+/** A request to a sentinel for the master, or to a node for the slots. */
+export interface LookUp {
+  readonly server: string;
+  readonly atMs: number;
+}
+
 /** Null unless the operation is an acknowledged write. */
 export function writtenTo({ kind, outcome }: Operation): string | null {
   return kind === 'write' && outcome.kind === 'acknowledged' ? outcome.server : null;

@@ -132,7 +132,7 @@ function describeStuck({ state, detail, isPartial }: Stuck, end: string): string
         ? `${subject} kept writing to the former master${detail === undefined ? '' : `, and got ${detail}`}.`
         : `The client was still writing to the former master when ${end}.`;
     case 'never-asked':
-      return `From then on the client neither asked for the master nor wrote to it, until ${end}.`;
+      return `From then on the client asked no sentinel and no other node for it, until ${end}.`;
     case 'refused':
       return `A new master was promoted, but the client's writes got ${detail} until ${end}.`;
     case 'silent':

@@ -137,7 +137,10 @@ function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs
   if (typeof error === 'string') return { state: 'refused', detail: error };
   const waiting = overdue.find(({ server }) => server === faulted.address || server === PROXY);
   if (waiting !== undefined) return { state: 'waiting', detail: waiting.command };
-  const hasAsked = program?.lookUpsMs.some((atMs) => atMs >= promotedMs && atMs < repairMs) ?? true;
+  const hasAsked =
+    program?.lookUps.some(
+      ({ server, atMs }) => server !== faulted.address && atMs >= promotedMs && atMs < repairMs,
+    ) ?? true;
   return { state: !hasAsked && program?.usesProxy === false ? 'never-asked' : 'silent' };
 }
 

@@ -8,7 +8,7 @@ export const REMEDIES = {
   timeout:
     'Give every connection a read timeout, and let the client ask for the master again after it. A connect timeout does not help, because a silent master closes no connection.',
   discovery:
-    'Use a client for Sentinel or Cluster, which asks for the master again after each failed connection or error, instead of keeping one address.',
+    'Use a client for Sentinel or Cluster, which asks for the master again after each failed connection or error. Give it the addresses of several sentinels or nodes, not only that of the master.',
   proxy:
     'Connect to a proxy, which follows the failover for any client: `vedette proxy`, or the sidecar of `vedette serve`. Measure it with `--topology proxy,serve` and `REDIS_URL`.',
   once: "Connect through Vedette's proxy without a timeout of your own: it runs each command once, also when a reply is lost. If a second run does no harm, allow it with `--max-repeated`.",
@@ -17,7 +17,7 @@ export const REMEDIES = {
   'min-replicas':
     'With Redis, `min-replicas-to-write 1` and `min-replicas-max-lag 1` stop an isolated master after about two seconds. That limits the loss, but does not prevent it, and the client must ask for the master again after `NOREPLICAS`.',
   guards:
-    "Use Vedette's servers and sentinels with `data-loss-guards yes`, their default. They replace a master that comes back empty, and pause its writes for a planned failover.",
+    "Use Vedette's servers and sentinels with `data-loss-guards yes`, their default. They pause the writes for a planned failover, and replace a master that comes back empty, so that only what it accepts meanwhile is lost.",
   fsync: 'Set `appendonly yes` and `appendfsync always`. `vedette serve` needs only the second one.',
   reconnect: 'Catch connection errors and error replies in every thread of the program, and connect again.',
   configuration: 'Change the line that is named above.',
@@ -30,12 +30,16 @@ export const REMEDIES = {
 } as const;
 export type Remedy = keyof typeof REMEDIES;
 
+const CLIENT_REMEDIES: readonly Remedy[] = ['timeout', 'discovery', 'retry-delay'];
+
 /** Sentences, the most specific one first. Empty for a cause that only the user can look into. */
 export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResult): string[] {
   const remedies = chooseRemedies(cause, column, trial);
   // The built-in clients cannot be changed.
-  const own: readonly Remedy[] = trial.program === undefined ? ['timeout', 'discovery', 'retry-delay'] : [];
-  const isAboutClient = remedies.includes('timeout') || remedies.includes('retry-delay');
+  const own = trial.program === undefined ? CLIENT_REMEDIES : [];
+  // A client that knows one address has no use for the settings of a library's Sentinel or Cluster client.
+  const isAboutClient =
+    cause !== 'never-asked' && remedies.some((remedy) => CLIENT_REMEDIES.includes(remedy));
   return [
     ...(isAboutClient ? librarySettingsOf(column, trial) : []),
     ...remedies.filter((remedy) => !own.includes(remedy)).map((remedy) => REMEDIES[remedy]),
@@ -58,7 +62,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
       return ['discovery', ...proxy];
     case 'former-master':
       if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
-      return [...(fault === 'manual' || fault === 'restart' ? guards : []), ...durable];
+      return [...(fault === 'manual' ? guards : []), ...durable];
     case 'unreplicated':
       return [
         ...(fault === 'manual' ? guards : []),
@@ -68,7 +72,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
     case 'lost':
       return durable;
     case 'empty-restart':
-      return [...guards, 'fsync'];
+      return [...guards, ...durable, 'fsync'];
     case 'power':
       return ['fsync'];
     case 'repeated':

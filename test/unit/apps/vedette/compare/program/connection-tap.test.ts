@@ -92,7 +92,7 @@ test('the library of the program and its requests for the master are recorded', 
   );
   send(encoded('CLUSTER SLOTS', 'SENTINEL SENTINELS a', 'CLUSTER INFO'));
   expect([...traffic.libraries.values()]).toEqual([{ name: 'ioredis', version: '5.1.0' }]);
-  expect(traffic.lookUpsMs).toHaveLength(2);
+  expect(traffic.lookUps).toHaveLength(2);
 });
 
 test('equal writes have the same digest, unless they may run twice', () => {
