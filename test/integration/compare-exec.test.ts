@@ -43,7 +43,7 @@ test(
     });
     expect(trial().evidence.lost).toEqual({ unreplicated: writes.lost });
     expect(trial().check).toEqual({ exitStatus: 0, output: 'split-brain: 1 key\n' });
-    expect(errors).toContain('It fails under Cluster');
+    expect(errors).toContain('fails the fault split-brain under Cluster');
     expect(output).toMatch(/lost by asynchronous replication[^]*durable mode[^]*cluster-node-timeout\s+2000/);
   },
 );

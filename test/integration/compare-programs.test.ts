@@ -40,7 +40,7 @@ test('a program that dies of the failover fails the comparison, and its output i
     command,
   ]);
   expect([status, trial().windowMs, trial().program?.exitStatus]).toEqual([2, null, 9]);
-  expect(errors).toContain('It fails under Sentinel');
+  expect(errors).toContain('fails the fault kill under Sentinel');
   expect(output).toMatch(/exited with status 9[^]*last output[^]*the end/);
 });
 

@@ -170,7 +170,7 @@ export abstract class Topology {
     }
     await this.openRelays();
     await this.bringUpInTime().catch(async (error: unknown) => {
-      throw await withBlockingLines(error, this.common.sources, this.members);
+      throw await withBlockingLines(error, this.common.sources, this.members, 'start');
     });
   }
 

@@ -57,14 +57,15 @@ export async function findBlockingLines(
   });
 }
 
-/** The error of a failed start, with the lines that explain it. */
+/** The error of a failed start or switchover, with the lines that explain it. */
 export async function withBlockingLines(
   error: unknown,
   sources: Sources | undefined,
   members: readonly Member[],
+  symptom: Symptom,
 ): Promise<unknown> {
   if (!(error instanceof LabError)) return error;
-  const lines = await findBlockingLines(sources, members, 'start', error.message);
+  const lines = await findBlockingLines(sources, members, symptom, error.message);
   return lines.length === 0 ? error : new LabError(error.code, [error.message, ...lines].join('\n'));
 }
 

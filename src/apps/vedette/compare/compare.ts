@@ -94,12 +94,12 @@ export function redraw(
 
 function conclude(platform: Platform, screen: Screen, results: CompareResults, outputs: Outputs): number {
   const report = reportOf(results);
-  if (triedOf(results).length > 0)
-    for (const line of renderTerminal(report, screen.colors)) screen.line(line);
+  const hasTrials = triedOf(results).length > 0;
+  if (hasTrials) for (const line of renderTerminal(report, screen.colors)) screen.line(line);
   writeOutputs(platform, screen, outputs, report);
   const status = exitStatusOf(results, report);
   for (const problem of new Set(results.columns.flatMap((column) => column.problem ?? [])))
-    screen.error(`vedette: ${problem}`);
+    screen.error(`vedette: ${hasTrials ? problem.split('\n')[0] : problem}`);
   if (status === 2) screen.error(wrapText(`Failed: ${report.verdict}`).join('\n'));
   return status;
 }

@@ -168,7 +168,7 @@ export interface Stuck {
 /**
  * - `former-master`: acknowledged by the former master after the promotion;
  * - `unreplicated`: acknowledged before the promotion, and never got to the new master;
- * - `empty-restart`: the master restarted without it, and stayed the master;
+ * - `empty-restart`: the master restarted without it, or acknowledged it between its restart and the promotion;
  * - `power`: no server had it on disk.
  */
 export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'power';

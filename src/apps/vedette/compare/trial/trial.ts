@@ -6,7 +6,11 @@ import { delay } from '../../../../base/platform/delay.js';
 import type { Platform, Timer } from '../../../../base/platform/platform.js';
 import { LabError } from '../../../topologies/errors.js';
 import { FaultNetwork } from '../../../topologies/fault-network.js';
-import { findBlockingLines, type Symptom } from '../../../topologies/imported/blocking-lines.js';
+import {
+  findBlockingLines,
+  withBlockingLines,
+  type Symptom,
+} from '../../../topologies/imported/blocking-lines.js';
 import { VolatileDisk } from '../../../topologies/volatile-disk.js';
 import { electionRetryMs } from '../budget.js';
 import { needsFailover, timeoutMsOf } from '../settings.js';
@@ -115,7 +119,14 @@ class RunningTrial {
 
     this.stalls.start();
     const faultMs = this.nowMs();
-    await injectFault(fault, faults);
+    await injectFault(fault, faults).catch(async (error: unknown) => {
+      throw await withBlockingLines(
+        error,
+        column.engine.imported?.sources,
+        subject.topology.members,
+        'failover',
+      );
+    });
     const injectedMs = this.nowMs();
     this.regular = regularWrites(this.follow(0)(), faultMs);
     const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);

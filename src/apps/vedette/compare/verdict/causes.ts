@@ -38,7 +38,7 @@ export interface Finding {
 const LOSSES: Readonly<Record<Loss, string>> = {
   'former-master': 'that the former master had acknowledged after the promotion',
   unreplicated: 'that the master had acknowledged before any promotion, and that the new master never got',
-  'empty-restart': 'when the master came back without them and its replicas copied it',
+  'empty-restart': 'that the restarted master no longer had, or acknowledged while it was being replaced',
   power: 'that no server had synced to its disk',
 };
 

@@ -145,7 +145,7 @@ function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs
 }
 
 function lossesOf(
-  { operations, lostWrites, fault, faulted, repairMs, restoredMs }: Observation,
+  { operations, lostWrites, fault, faultMs, faulted, repairMs, restoredMs }: Observation,
   promotedMs: number | null,
 ): Evidence['lost'] {
   const lost = new Set(lostWrites);
@@ -158,7 +158,8 @@ function lossesOf(
     if (write.shard !== faulted.shard) return 'unreplicated';
     if (isEmptied && write.dueMs < (restoredMs ?? 0)) return 'empty-restart';
     const isFormer = [faulted.address, PROXY].includes(writtenTo(write)!);
-    return isFormer && write.endMs > (promotedMs ?? Infinity) ? 'former-master' : 'unreplicated';
+    if (isFormer && write.endMs > (promotedMs ?? Infinity)) return 'former-master';
+    return fault === 'restart' && write.dueMs > faultMs && isFormer ? 'empty-restart' : 'unreplicated';
   };
   for (const write of operations) {
     if (writtenTo(write) === null || !lost.has(write.number)) continue;

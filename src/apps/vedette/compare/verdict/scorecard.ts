@@ -148,22 +148,21 @@ function verdictOf(
   const isSingle = settings.faults.length === 1;
   const failing = scores
     .filter(({ failed }) => failed > 0)
-    .map(
-      ({ topology, passed, failed }) =>
-        `${isSingle ? '' : `${failed} of ${passed + failed} `}under ${topology}`,
+    .map(({ topology, passed, failed }, index) =>
+      isSingle
+        ? topology
+        : `${failed} of ${index === 0 ? counted(passed + failed, 'fault') : passed + failed} under ${topology}`,
     );
   const subject = settings.command === undefined ? 'The built-in workload' : 'Your service';
   const isWhole = (name: string): boolean =>
     cells.every(({ topology, status }) => topology !== name || status === 'pass');
-  const faults = isSingle
-    ? `the fault ${settings.faults[0]}`
-    : clean.every(isWhole)
-      ? `${settings.faults.length === 2 ? 'both' : `all ${settings.faults.length}`} faults`
-      : 'all faults that apply';
+  const all = settings.faults.length === 2 ? 'both faults' : `all ${settings.faults.length} faults`;
+  const single = `the fault ${settings.faults[0]}`;
+  const faults = isSingle ? single : clean.every(isWhole) ? all : 'all faults that were not skipped';
+  const fails = `${clean.length > 0 ? 'It' : subject} fails ${isSingle ? `${single} under ` : ''}${listOf(failing)}.`;
   return [
     clean.length > 0 ? `${subject} survives ${faults} under ${listOf(clean)}.` : '',
-    clean.length === 0 && failing.length > 0 ? `${subject} survives ${faults} under no topology.` : '',
-    failing.length > 0 ? `It fails ${listOf(failing)}.` : '',
+    failing.length > 0 ? fails : '',
     unmeasured.length > 0 ? `The results for ${listOf(unmeasured)} are incomplete.` : '',
   ]
     .filter((sentence) => sentence !== '')

@@ -182,6 +182,16 @@ test.each<[string, Partial<Observation>, object]>([
     { fault: 'restart', restoredMs: 1500, lostWrites: [0, 1] },
     { 'empty-restart': 2 },
   ],
+  [
+    'by a restarted master before it is replaced',
+    {
+      fault: 'restart',
+      restoredMs: 1500,
+      operations: writes((ms) => by(ms < 2100 ? OLD : NEW)),
+      lostWrites: [160],
+    },
+    { 'empty-restart': 1 },
+  ],
   ['just before a restart', { fault: 'restart', restoredMs: 1500, lostWrites: [99] }, { unreplicated: 1 }],
   [
     'in a power failure',

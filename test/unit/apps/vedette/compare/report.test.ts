@@ -62,7 +62,7 @@ async function redraw(results: object, ...flags: string[]) {
 describe('the verdict', () => {
   test('says which topologies survive all faults', () => {
     expect(scorecardOf(SERVICE).verdict).toBe(
-      'Your service survives both faults under vedette serve. It fails 1 of 2 under Sentinel.',
+      'Your service survives both faults under vedette serve. It fails 1 of 2 faults under Sentinel.',
     );
   });
 
