@@ -193,7 +193,7 @@ export interface ProgramResult {
   readonly errorReplies: Readonly<Record<string, number>>;
   /** Writes of which it is not known whether they were lost. */
   readonly uncheckedWrites: number;
-  /** The end of its output, if it has failed. */
+  /** The end of its output, if it has failed or was stuck. */
   readonly output?: string;
 }
 

@@ -132,7 +132,7 @@ class ProgramLoad implements Load {
       libraries: [...traffic.libraries.values()],
       errorReplies: Object.fromEntries(traffic.errorReplies),
       uncheckedWrites: sum(Object.values(checked.unchecked)),
-      ...(hasExitedEarly || exitStatus ? { output } : {}),
+      output,
     };
     const usesProxy = this.operations.some((each) => writtenTo(each) === PROXY);
     return { ...checked, endMs: endMs!, program: { result, lookUps: traffic.lookUps, usesProxy } };

@@ -61,12 +61,17 @@ export class RunningProgram {
     );
   }
 
-  /** The end of its standard output and standard error, for a report: without colors, and without the passwords of the user's files. */
+  /** The end of its standard output and standard error, for a report: without colors and repeated lines, and without the passwords of the user's files. */
   get output(): string {
-    return this.secrets.reduce(
-      (text, secret) => text.replaceAll(secret, '***'),
+    const text = this.secrets.reduce(
+      (rest, secret) => rest.replaceAll(secret, '***'),
       this.tail.replace(ESCAPE_CODES, ''),
     );
+    // The first line of a full buffer is cut, possibly inside a password.
+    const lines = text
+      .split('\n')
+      .slice(this.tail.length === KEPT_OUTPUT_LENGTH && text.trimEnd().includes('\n') ? 1 : 0);
+    return lines.filter((line, index) => line !== lines[index - 1]).join('\n');
   }
 
   /** Aborted when it has exited. */

@@ -53,6 +53,7 @@ export const STATUS_WORDS: Readonly<Record<Cell['status'], string>> = {
   unmeasured: 'no result',
 };
 
+const SHOWN_OUTPUT_LINES = 12;
 const NOT_OBSERVED =
   "Only the program's connections are observed: not its own errors and retries, refused connections, stale reads or missed messages.";
 
@@ -124,7 +125,13 @@ function causesOf(cells: readonly Cell[]): CauseSection[] {
       title: CAUSES[cause][1],
       occurrences: remarksOf(own),
       remedies: [...new Set(remedies), ...(survivors.length === 0 ? [] : [proof])],
-      output: own.find(({ finding }) => finding.output?.trim())?.finding.output?.trimEnd() ?? '',
+      output:
+        own
+          .find(({ finding }) => finding.output?.trim())
+          ?.finding.output?.trimEnd()
+          .split('\n')
+          .slice(-SHOWN_OUTPUT_LINES)
+          .join('\n') ?? '',
     };
   });
 }

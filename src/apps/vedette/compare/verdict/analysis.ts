@@ -33,7 +33,8 @@ export function analyse(observation: Observation): TrialResult {
   const others = timed.filter(({ shard }) => shard !== faulted.shard && shard !== null);
   const measured = affected.filter(isMeasured);
   const afterFault = seen.events.filter(({ atMs }) => atMs >= faultMs);
-  return {
+  const evidence = evidenceOf(seen, promotedMs);
+  const result: TrialResult = {
     windowMs:
       seen.program === undefined ? unavailableMs(measured, seen) : programPauseMs(measured, seen, promotedMs),
     otherKeysWindowMs: others.length === 0 ? null : unavailableMs(others.filter(isMeasured), seen),
@@ -72,10 +73,14 @@ export function analyse(observation: Observation): TrialResult {
             writesPerSecond: seen.writesPerSecond,
             latency: latencyOf(operations.filter((each) => each.endMs < faultMs)),
           },
-    ...(seen.program === undefined ? {} : { program: seen.program.result }),
     ...(seen.check === undefined ? {} : { check: seen.check }),
-    evidence: evidenceOf(seen, promotedMs),
+    evidence,
   };
+  if (seen.program === undefined) return result;
+  const { output, ...program } = seen.program.result;
+  const hasFailed =
+    program.hasExitedEarly || program.exitStatus || evidence.stuck !== null || result.windowMs === null;
+  return { ...result, program: hasFailed ? { ...program, output } : program };
 }
 
 /** What a proxy acknowledges before the promotion comes from the faulted master. */

@@ -114,10 +114,14 @@ function outageOf(trial: TrialResult): Finding[] {
       describeStuck(stuck, `the fault was ended after ${formatSeconds(repairAtMs)}`),
       ...(cause === 'refused' ? blockingLines : []),
     ];
-    findings.push({ cause, evidence: text.join(' ') });
+    findings.push({ cause, evidence: text.join(' '), output: program?.output });
   } else if (windowMs === null) {
     const text = ['The client never wrote again, although the fault had ended.', ...blockingLines];
-    findings.push({ cause: blockingLines.length > 0 ? 'refused' : 'stuck', evidence: text.join(' ') });
+    findings.push({
+      cause: blockingLines.length > 0 ? 'refused' : 'stuck',
+      evidence: text.join(' '),
+      output: program?.output,
+    });
   }
   return findings;
 }
