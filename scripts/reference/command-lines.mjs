@@ -26,7 +26,7 @@ export const PAGES = {
   'vedette backup': '[Back up and restore](../backups.md), [Backups](backups.md)',
   'vedette migrate': '[Migrate](../moving.md), [Migrations](migration.md)',
   'vedette discover': '[Find the master](../discovery.md#discovery)',
-  'vedette compare': '[Command-line tools](programs.md#vedette-compare)',
+  'vedette compare': '[The scorecard](compare.md)',
 };
 
 /** The exit statuses that are neither the usual ones nor in the command's help. */
@@ -35,7 +35,7 @@ export const EXIT_STATUSES = {
   'vedette backup': '1 also if the backup was taken during an incomplete restore',
   'vedette backups': '1 also if `--verify` finds a problem',
   'vedette migrate verify': '2 if the data differ, unlike `vedette verify`',
-  'vedette compare': '2 if a trial exceeds a limit or your program fails, 130 after Ctrl-C',
+  'vedette compare': '2 if a cell of the scorecard fails, 1 if one has no result, 130 after Ctrl-C',
   'vedette-cli': '1 without a reply, and with `-e` or `--pipe` also after an error reply',
   'vedette-check-rdb': '1 if the file is corrupt, or has data that Vedette cannot load',
   'vedette-check-aof':

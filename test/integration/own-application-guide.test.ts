@@ -29,13 +29,13 @@ project.write(
 // Debian's packages are for this Python, which may not be the first one on the path.
 symlinkSync('/usr/bin/python3', join(project.directory, 'python3'));
 
-async function run(section: string): Promise<string> {
+async function run(section: string, further = ''): Promise<string> {
   const env = project.environment();
   const [command] = shellBlocks(`${PAGE}#${section}`);
   const PATH = [project.directory, env.PATH].join(delimiter);
   const { status, output, errors } = await runProgram(
     'sh',
-    ['-ec', command],
+    ['-ec', `${command.trimEnd()} ${further}`],
     { ...env, PATH },
     project.directory,
   );
@@ -43,13 +43,23 @@ async function run(section: string): Promise<string> {
   return output;
 }
 
-test('the program is measured within its limits', LONG, async () => {
-  expect(await run('measure-your-program')).toMatch(/Sentinel: a pause of [\d.]+ s/);
+test('the program follows a planned failover in each kind of topology', LONG, async () => {
+  const output = await run(
+    'measure-your-program',
+    '--topology cluster,guarded-sentinel,serve --fault manual --trials 1 --max-pause 60s',
+  );
+  expect(output).toMatch(/^manual( +pass){3}$/m);
+});
+
+test('the test for a CI passes, and writes its files', LONG, async () => {
+  expect(await run('keep-it-as-a-test')).toMatch(
+    /survives both faults[^]*Markdown: summary\.md\nJUnit: results\.xml/,
+  );
 });
 
 test('the program is measured with its configuration', LONG, async () => {
   expect(await run('bring-your-configuration')).toMatch(
-    /cluster-node-timeout\s+2000[^]*Sentinel: a pause of/,
+    /^kill +pass[^]*down-after-milliseconds\s+is\s+2000[^]*redis\.conf, sentinel\.conf/m,
   );
 });
 
