@@ -108,7 +108,7 @@ describe('the report in a browser', () => {
     expect(await runVedette(platform, new ScriptedTerminal(false), ['compare', ...redraw])).toBe(0);
     const report = readFileSync(reportFile, 'utf8');
     // The report is a single file that loads nothing from the network.
-    expect(report).not.toMatch(/(?:src|href)="(?!data:)/);
+    expect(report).not.toMatch(/(?:src|href)="(?!data:|#)/);
 
     const watched = report
       .replace('</head>', () => `${BEFORE}</head>`)

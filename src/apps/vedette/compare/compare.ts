@@ -100,6 +100,6 @@ function conclude(platform: Platform, screen: Screen, results: CompareResults, o
   const status = exitStatusOf(results, report);
   for (const problem of new Set(results.columns.flatMap((column) => column.problem ?? [])))
     screen.error(`vedette: ${hasTrials ? problem.split('\n')[0] : problem}`);
-  if (status === 2) screen.error(wrapText(`Failed: ${report.verdict}`).join('\n'));
+  if (status === 2) screen.error(`Failed: ${report.verdict}`);
   return status;
 }
