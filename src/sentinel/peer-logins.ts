@@ -8,7 +8,7 @@
 import { DEFAULT_USER } from '../engine/server/acl/acl.js';
 import type { User } from '../engine/server/acl/user.js';
 import { NOTHING } from './configuration/persistent-state.js';
-import { isAddress, type InstanceAddress } from './instances/address.js';
+import type { InstanceAddress } from './instances/address.js';
 import type { InstanceLink } from './instances/instance-link.js';
 import type { Peer } from './instances/peer.js';
 import type { Sentinel } from './sentinel.js';
@@ -41,8 +41,8 @@ export interface Challenge {
 }
 
 export class PeerLogins {
-  /** The host whose owner has proved the password. A link follows its name to other machines, so the proof of an IP address may lapse. */
-  readonly #provedHosts = new WeakMap<InstanceLink, string>();
+  /** A proof lasts as long as its connection, because another program may take the port of a sentinel that has ended. */
+  readonly #proved = new WeakSet<InstanceLink>();
   /** By the SHA-256 of the password. */
   readonly #keys = new Map<string, string>();
 
@@ -62,15 +62,12 @@ export class PeerLogins {
     return this.sentinel.options.sentinelPass || this.sentinel.config.values.requirepass;
   }
 
-  /** The arguments of AUTH on a link to a peer; null if there is no password, or no proof. */
-  credentialsFor(link: InstanceLink): readonly string[] | null {
-    if (this.#password === '' || !this.isProved(link)) return null;
-    return this.#user === DEFAULT_USER ? [this.#password] : [this.#user, this.#password];
+  isProved(link: InstanceLink): boolean {
+    return this.#proved.has(link);
   }
 
-  isProved(link: InstanceLink): boolean {
-    const host = this.#provedHosts.get(link);
-    return host !== undefined && isAddress(link.address, host, link.address.port);
+  noteDisconnected(link: InstanceLink): void {
+    this.#proved.delete(link);
   }
 
   isUnlisted(peer: Peer): boolean {
@@ -81,9 +78,11 @@ export class PeerLogins {
     return this.#password !== '' && !this.isProved(link);
   }
 
-  /** Whether a client that is logged in as this user could itself log in at the other sentinels. */
+  /** Whether this user has the sentinels' password, or may read it. */
   isPeerUser(user: User): boolean {
-    return this.#password !== '' && user.name === this.#user;
+    return (
+      this.#password !== '' && (user.name === this.#user || this.sentinel.acl.mayRun(user, 'sentinel|config'))
+    );
   }
 
   /**
@@ -121,24 +120,24 @@ export class PeerLogins {
     const own = [this.#password, masters.get(challenge.masterName)?.settings.authPass ?? '']
       .filter((password) => password !== '')
       .map((password) => platform.hash.sha256Hex(password));
-    const accepted = challenge.user === this.#user ? (acl.find(challenge.user)?.passwords ?? []) : [];
+    const user = acl.find(challenge.user);
+    const accepted = user !== undefined && this.isPeerUser(user) ? user.passwords : [];
     return [...new Set([...own, ...accepted])]
       .slice(0, MAX_PASSWORDS)
       .map((passwordHash) => this.#digestOf(passwordHash, myId, challenge));
   }
 
   /**
-   * Logs in at a peer from now on.
+   * Logs in on the present connection to a peer.
    * @param hasPassword false if the evidence is only that it could read the password here, which makes it no sentinel
    */
   accept(peer: Peer, claimed: InstanceAddress, hasPassword: boolean): void {
     const { link } = peer;
     if (!this.#needsProof(peer)) return;
     if (hasPassword) this.#verify(peer, claimed);
-    if (this.isProved(link)) return;
-    link.target.rename(claimed.host);
-    this.#provedHosts.set(link, claimed.host);
-    link.reconnect(0);
+    if (this.isProved(link) || !link.isUp) return;
+    this.#proved.add(link);
+    link.logIn(this.#user === DEFAULT_USER ? [this.#password] : [this.#user, this.#password]);
   }
 
   #verify(peer: Peer, claimed: InstanceAddress): void {

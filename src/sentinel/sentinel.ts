@@ -312,8 +312,10 @@ export class Sentinel implements InstanceWatcher {
 
   linkChanged(instance: WatchedInstance): void {
     if (!instance.link.isUp) {
-      if (instance.role === 'sentinel') instance.asking = false;
-      else instance.infoAsked = 0;
+      if (instance.role === 'sentinel') {
+        instance.asking = false;
+        this.peerLogins.noteDisconnected(instance.link);
+      } else instance.infoAsked = 0;
       if (this.isWatched(instance)) this.failovers.look(groupOf(instance));
     }
     if (instance.role === 'master' && instance.refusedSinceMs !== null && !instance.suspected)

@@ -235,6 +235,16 @@ export class InstanceLink {
     };
   }
 
+  /** Logs in on the established command connection, and repeats what the instance has refused so far. */
+  logIn(auth: readonly string[]): void {
+    const { link } = this.#command;
+    if (link === null) return;
+    this.#introduce(link, 'cmd', auth);
+    this.#ping();
+    for (const owner of this.owners) owner.linkUp();
+    this.#notifyOwners();
+  }
+
   /** Closes the connections and opens new ones after `delayMs`, for other credentials or another address. */
   reconnect(delayMs: number): void {
     this.#command.failures = 0;
@@ -431,9 +441,8 @@ export class InstanceLink {
     return link;
   }
 
-  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub'): void {
-    const { commandName, credentials, clientName } = this.#parts;
-    const auth = credentials();
+  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub', auth = this.#parts.credentials()): void {
+    const { commandName, clientName } = this.#parts;
     if (auth !== null) link.send([commandName('AUTH'), ...auth], null);
     link.send([commandName('CLIENT'), 'SETNAME', `${clientName}-${kind}`], null);
   }

@@ -13,17 +13,7 @@ const CLIENT_NAME_ID_LENGTH = 8;
 /** The parts of the sentinel that links use. */
 export type LinkContext = Pick<
   Sentinel,
-  | 'config'
-  | 'log'
-  | 'masters'
-  | 'myId'
-  | 'network'
-  | 'options'
-  | 'peerLogins'
-  | 'periods'
-  | 'platform'
-  | 'resolver'
-  | 'store'
+  'config' | 'log' | 'masters' | 'myId' | 'network' | 'periods' | 'platform' | 'resolver' | 'store'
 >;
 
 export class Links {
@@ -40,9 +30,8 @@ export class Links {
       const peer = master.peers.get(runId);
       if (peer !== undefined && sameAddress(peer.address, address)) return peer.link;
     }
-    const credentials = (): readonly string[] | null => this.sentinel.peerLogins.credentialsFor(link);
-    const link = this.#open(address, settings, { subscribes: false, credentials });
-    return link;
+    // The login follows the peer's proof (peer-logins.ts).
+    return this.#open(address, settings, { subscribes: false, credentials: () => null });
   }
 
   /** Reconnects to a master and its replicas after a change of credentials. */

@@ -12,7 +12,7 @@ const FORGED_ID = 'f'.repeat(40);
 class Deployment extends SentinelWorld {
   readonly stranger = new ScriptedInstance(this.virtualWorld, 'stranger', SENTINEL_PORT, () => '-NOAUTH\r\n');
 
-  constructor(sentinelRights: string) {
+  constructor(sentinelRights: string, ownLines = (_name: string): string[] => []) {
     super();
     for (const [name, master] of [
       ['server-1', null],
@@ -23,7 +23,8 @@ class Deployment extends SentinelWorld {
       `sentinel auth-user ${MASTER_NAME} sentinel`,
       `sentinel auth-pass ${MASTER_NAME} ${SECRET}`,
     ];
-    for (const name of SENTINELS) this.startSentinel(name, { lines: [...lines, `requirepass ${SECRET}`] });
+    for (const name of SENTINELS)
+      this.startSentinel(name, { lines: [...lines, `requirepass ${SECRET}`, ...ownLines(name)] });
     this.until(() => SENTINELS.every((name) => this.listedAt(name).length === 2));
   }
 
@@ -95,8 +96,10 @@ test('a stranger gains nothing by passing the challenge on to a real sentinel', 
 
 test("a sentinel that answers no challenge, as Redis's, gets the password once it has logged in with it", () => {
   const group = new Deployment('+@all');
-  group.callInOrder('sentinel-1', [LOGIN, ['PUBLISH', CHANNEL, group.helloOf(FORGED_ID)]]);
-  group.advance(100);
+  for (let count = 0; count < 2; count++) {
+    group.callInOrder('sentinel-1', [LOGIN, ['PUBLISH', CHANNEL, group.helloOf(FORGED_ID)]]);
+    group.advance(100);
+  }
   expect(group.stranger.commands('AUTH').map(({ args }) => args)).toEqual([LOGIN]);
   expect(group.listedAt('sentinel-1')).toContain('stranger');
 });
@@ -115,4 +118,23 @@ test('the hello of another user of the sentinel proves nothing', () => {
     expect.arrayContaining(['unverified-sentinels', `${group.stranger.host}:${SENTINEL_PORT}`]),
   );
   expect(group.linesOf('sentinel-1').join()).toContain('has not proved');
+});
+
+test('a program that takes the port of an ended sentinel gets no password', () => {
+  const group = new Deployment('+@all');
+  group.kill('sentinel-2');
+  const successor = new ScriptedInstance(group.virtualWorld, 'sentinel-2', SENTINEL_PORT, () => '+OK\r\n');
+  group.advance(10_000);
+  expect(successor.commands('PING')).not.toEqual([]);
+  expect(successor.commands('AUTH')).toEqual([]);
+});
+
+test('each sentinel may have its own user, if all accept it', () => {
+  const group = new Deployment('+@all', (own) => [
+    ...SENTINELS.map((name) => `user ${name} on >word-${name} &* +@all`),
+    `sentinel sentinel-user ${own}`,
+    `sentinel sentinel-pass word-${own}`,
+  ]);
+  group.advance(5000);
+  expect(group.callInOrder('sentinel-1', [LOGIN, ['SENTINEL', 'CKQUORUM', MASTER_NAME]])).toMatch(/^OK 3/);
 });

@@ -10,7 +10,7 @@ import { ConfigFileError, type ConfigLine } from '../../../base/config/errors.js
 import { textOfFile } from '../../../base/config/file-text.js';
 import { textOfReplacedFile } from '../../../base/platform/in-place-replacement.js';
 import { BytesMap, BytesSet } from '../../../base/resp/bytes-map.js';
-import type { Request } from '../../../base/resp/request.js';
+import { Request } from '../../../base/resp/request.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
 import type { Client } from '../clients/client.js';
@@ -176,6 +176,16 @@ export class Acl {
   check(user: User, command: Command, request: Request, databaseIndex: number): Denial | null {
     if (user.allowsEverything) return null;
     return user.denialFor(command, request, this.scopeOf(databaseIndex));
+  }
+
+  /** Whether the user's rules allow a command that has neither keys nor channels. */
+  mayRun({ enabled, selectors }: User, fullName: string): boolean {
+    const command = this.server.commands.findDeclared(fullName);
+    return (
+      enabled &&
+      command !== undefined &&
+      selectors.some(({ commands }) => commands.allows(command, new Request()))
+    );
   }
 
   /**
