@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -84,6 +85,7 @@ test("a server that saves nothing shares the directory, but writes no other serv
   const { client } = await start();
   await expect(client.save()).rejects.toThrow('ERR');
   await expect(client.config('SET', 'appendonly', 'yes')).rejects.toThrow('in use by another server');
+  expect(readdirSync(directory)).not.toContain('appendonlydir.unused');
   const other = await start(...SAVING, '--dbfilename', 'other.rdb');
   expect(await other.client.save()).toBe('OK');
 });
@@ -108,4 +110,17 @@ test('with hide-user-data-from-log the error of a load names no key', async () =
   const log = await logOfFailedStart('--hide-user-data-from-log', 'yes');
   expect(log).toContain('duplicated key *redacted*');
   expect(log).not.toContain('card');
+});
+
+test('an AOF without its manifest is neither served as empty nor replaced', async () => {
+  const first = await start(...LOGGING);
+  await first.client.set('key', 1);
+  await first.server.shutDown();
+  const manifest = join(directory, 'appendonlydir/appendonly.aof.manifest');
+  renameSync(manifest, join(directory, 'manifest'));
+  expect(await logOfFailedStart(...LOGGING)).toContain('appendonly.aof.manifest is missing');
+  rmSync(join(directory, 'appendonlydir/appendonly.aof.watermark'));
+  expect(await logOfFailedStart(...LOGGING)).toContain('appendonly.aof.manifest is missing');
+  renameSync(join(directory, 'manifest'), manifest);
+  expect(await (await start(...LOGGING)).client.get('key')).toBe('1');
 });

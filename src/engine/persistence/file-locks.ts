@@ -68,6 +68,13 @@ export class FileLocks {
     return null;
   }
 
+  isHeldByOther(file: LockedFile): boolean {
+    const probe = new FileLocks(this.server);
+    const problem = this.held.has(file) ? null : probe.tryAcquire(file);
+    probe.releaseAll();
+    return problem !== null;
+  }
+
   /** The next server may start as soon as this one has closed its port. */
   releaseAll(): void {
     for (const { lock } of this.held.values()) lock?.release();

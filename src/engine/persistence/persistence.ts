@@ -98,7 +98,12 @@ export class Persistence {
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
     const { server, aof } = this;
-    if (!server.config.values.appendonly) {
+    const { appendonly, 'min-replicas-to-acknowledge': acknowledgements } = server.config.values;
+    const isOnlyCopy =
+      appendonly && server.role === 'master' && acknowledgements === 0 && server.administration === null;
+    const loss = isOnlyCopy ? aof.unloaded.lostManifestProblem : null;
+    if (loss !== null) return done(loss, null);
+    if (!appendonly) {
       this.warnOfUnusedLog();
       this.loadSnapshot(done);
     } else if (this.beginsLogFromSnapshot) {
@@ -125,7 +130,7 @@ export class Persistence {
 
   private warnOfUnusedLog(): void {
     const { unloaded, path } = this.aof;
-    if (!unloaded.isGuarded || !unloaded.hasLog) return;
+    if (!unloaded.isGuarded || !unloaded.hasLog || this.locks.isHeldByOther('appenddirname')) return;
     this.server.log.warning(
       `The AOF in ${path} is not loaded, because appendonly is no. If it has your data, restart with appendonly yes.`,
     );

@@ -3,14 +3,16 @@
  * so with `data-loss-guards` it is set aside before anything replaces it.
  */
 import { systemErrorText } from '../../base/platform/system-errors.js';
-import { textFromBytes } from '../../base/resp/ascii.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 import type { LogDirectory } from './aof/log-directory.js';
 
 const MAX_KEPT = 3;
 const MARKER_TEXT =
   'The server has run without its AOF, so the snapshot may have writes that the AOF lacks.\n';
-const LOG_FILE = /^\.(?:\d+\.(?:base\.(?:rdb|aof)|incr\.aof)|watermark)$/;
+const LOG_FILE = /^\.\d+\.(?:base\.(?:rdb|aof)|incr\.aof)$/;
+/** A base without keys has only its header. */
+const EMPTY_BASE_BYTES = 256;
 
 export class UnloadedFiles {
   constructor(
@@ -29,6 +31,23 @@ export class UnloadedFiles {
 
   get hasSnapshot(): boolean {
     return this.isFile(this.snapshotPath);
+  }
+
+  /** Why a start must not take the files of an AOF whose manifest is missing for an empty one; null if they may be set aside. */
+  get lostManifestProblem(): string | null {
+    const { directory } = this;
+    if (!this.isGuarded || this.hasLog) return null;
+    const showsWrites = (name: string): boolean => {
+      if (name.endsWith('.watermark')) return true;
+      // A crash while the AOF is first written from the snapshot leaves such files too.
+      const emptyBytes = name.endsWith('.incr.aof') ? 0 : EMPTY_BASE_BYTES;
+      return !this.hasSnapshot && (directory.sizeOf(bytesFromText(name)) ?? 0) > emptyBytes;
+    };
+    if (!this.logFiles.some(showsWrites)) return null;
+    return (
+      `${directory.path} has the files of an AOF, but ${directory.manifestPath} is missing. ` +
+      'Restore the manifest, or move that directory away to start without its data.'
+    );
   }
 
   /** The server runs without the AOF that is on its disk. */
@@ -66,17 +85,13 @@ export class UnloadedFiles {
     this.noteLogUsed();
   }
 
-  /** Called before the first rewrite of a server that has not loaded its AOF. @throws the system's error */
+  /** Called before a server that has not loaded its AOF writes another one. @throws the system's error */
   keepLog(): void {
     if (!this.isGuarded) return;
     const { directory, server } = this;
     const { disk } = server.platform;
     const baseName = textFromBytes(directory.baseName);
-    const present = disk.listDirectorySync(directory.path);
-    const isPart = (name: string): boolean =>
-      name === baseName || (name.startsWith(baseName) && LOG_FILE.test(name.slice(baseName.length)));
-    // The manifest goes first, so that no start finds it without its files.
-    const names = [...present.filter((name) => name === `${baseName}.manifest`), ...present.filter(isPart)];
+    const names = this.logFiles;
     if (names.length === 0) return;
     const path = this.nextPath(`${directory.path}/`, `${baseName}.unloaded-`);
     disk.makeDirectorySync(path);
@@ -84,6 +99,19 @@ export class UnloadedFiles {
     server.log.warning(
       `The earlier AOF was not loaded, and may have writes that this server lacks. It is kept in ${path}.`,
     );
+  }
+
+  /** In the order in which they may be removed, so that no start finds the watermark without the manifest, or that without its files. */
+  private get logFiles(): string[] {
+    const { directory, server } = this;
+    const { disk } = server.platform;
+    if (disk.statusSync(directory.path)?.isDirectory !== true) return [];
+    const baseName = textFromBytes(directory.baseName);
+    const present = disk.listDirectorySync(directory.path);
+    const isPart = (name: string): boolean =>
+      name === baseName || (name.startsWith(baseName) && LOG_FILE.test(name.slice(baseName.length)));
+    const first = [`${baseName}.watermark`, `${baseName}.manifest`];
+    return [...first.filter((name) => present.includes(name)), ...present.filter(isPart)];
   }
 
   /** Makes room for one more. @param parent ends with a slash */

@@ -10,6 +10,8 @@ import type { Server } from '../../engine/server/server.js';
 import { withoutClaim } from '../../failover/durable/persistent-state.js';
 import { GroupFile } from './group-file.js';
 
+const ACCEPT_ADVICE = 'To continue without them, run vedette-check-aof --accept-edits <filename.manifest>';
+
 /** Returns the reason why the server must not start, or null. */
 export function checkLogLength(server: Server, { directory, watermark }: Aof): string | null {
   if (!usesWatermark(server)) return null;
@@ -23,7 +25,8 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     const isOnlyCopy = values['min-replicas-to-acknowledge'] === 0 && server.role === 'master';
     // A disk that has lost writes can look like a restored copy, so a member leaves that to its operator.
     const isRestoredCopy = loss.isRestoredCopy && server.administration === null;
-    if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap) return loss.text;
+    if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)
+      return server.administration === null ? `${loss.text}. ${ACCEPT_ADVICE}` : loss.text;
     // The watermark goes last, so that a crash in between does not erase the evidence.
     new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
     disk.unlinkSync(directory.watermark.path);

@@ -242,6 +242,7 @@ export class Aof implements RewrittenLog {
       readLogAtStart(this.server, this.directory);
       this.unloaded.keepSnapshot();
       this.isNew = isEmptyManifest(this.directory.manifest);
+      if (!this.unloaded.hasLog && this.server.administration === null) this.unloaded.keepLog();
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
     }
