@@ -196,7 +196,7 @@ function announce(
     clients: hasProxyPort ? 'Redis Cluster clients' : 'clients',
     proxy: 'other clients',
     sentinel: 'Sentinel clients',
-    http: 'the dashboard',
+    http: access.username === undefined ? 'the dashboard' : 'probes and metrics',
     peers: 'members',
     server: access.list.isCluster ? 'the cluster bus' : 'replication',
   };

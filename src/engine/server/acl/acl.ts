@@ -69,6 +69,10 @@ export class Acl {
     }
     if (this.contradictsRequirepass)
       this.reportContradiction(userLines.findLast(declaresDefaultUser) ?? null);
+    else if (this.server.config.values.requirepass !== '' && this.defaultUser.passwords.length > 1)
+      this.server.log.warning(
+        "The user default has further passwords besides 'requirepass'. ACL GETUSER default lists their hashes.",
+      );
   }
 
   /** All users, by name. */
