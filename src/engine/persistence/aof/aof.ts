@@ -120,7 +120,7 @@ export class Aof implements RewrittenLog {
           locks.tryAcquire('appenddirname') ??
             (this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.'),
         );
-      this.unloaded.noteLogUnused();
+      if (!locks.isHeldByOther('appenddirname')) this.unloaded.noteLogUnused();
       done(this.turnOff());
     });
     config.applyWith(
