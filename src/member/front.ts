@@ -136,7 +136,7 @@ export class Front {
     });
     this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
     this.users = this.createUsers();
-    this.proxy = createGroupProxy(machine, settings, self, this.logins, 'front', () => this.members);
+    this.proxy = this.createProxy(settings.proxy);
   }
 
   get observerLogin(): Credentials | null {
@@ -201,6 +201,14 @@ export class Front {
     const { users } = this;
     if (this.userLogin === undefined) return users;
     return { loginOf: () => this.userLogin!, renewedLogin: (login) => login };
+  }
+
+  /** Another group may have the same ACL user, whereas a login that derives from the secret works in one only. */
+  private createProxy(given: FrontSettings['proxy']): Proxy {
+    const { machine, settings, self, logins } = this;
+    const datasetId = (): string | null => this.keyring && datasetIdOf(machine.platform.hash, this.keyring);
+    const proxy = settings.username === undefined ? given : { datasetId, ...given };
+    return createGroupProxy(machine, { ...settings, proxy }, self, logins, 'front', () => this.members);
   }
 
   private createUsers(): Users {
@@ -414,20 +422,13 @@ export class Front {
 
   /** The sessions and logins of the clients mean nothing to another group. The ports stay, also if the system has chosen them. */
   private replaceProxy(): void {
-    const { machine, settings, proxy: former } = this;
+    const { settings, proxy: former } = this;
     const proxy = { ...settings.proxy, port: former.address?.port, replicaPort: former.replicaAddress?.port };
     former.stop(() => undefined);
     this.isListening = false;
     this.announcement = null;
     this.users = this.createUsers();
-    this.proxy = createGroupProxy(
-      machine,
-      { ...settings, proxy },
-      this.self,
-      this.logins,
-      'front',
-      () => this.members,
-    );
+    this.proxy = this.createProxy(proxy);
     this.listen();
   }
 }

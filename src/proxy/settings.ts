@@ -66,6 +66,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly isToldMaster?: boolean;
   /** Only the nodes of one cluster accept the proxy's login, as in a group of `vedette serve`. Their ids then need not identify it. */
   readonly isLoginExclusive?: boolean;
+  /** The id of the only dataset that the proxy may serve now. A server that names another one in INFO is not used. */
+  readonly datasetId?: () => string | null;
   /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */
   readonly mayBeDormant?: boolean;
   /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master, and reads from no other replica. */

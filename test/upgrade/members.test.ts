@@ -1,5 +1,6 @@
 /** A group of the last release is upgraded member by member, while a client without retries writes. */
 import { describe, expect, test } from 'vitest';
+import { infoFields } from '../../src/client/info.js';
 import { fieldsOf } from '../../src/client/reply.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
@@ -8,6 +9,7 @@ import { DEFAULT_TIMES } from '../support/silent-machines.js';
 import { meetMember, startStranger } from '../support/stranger-node.js';
 import { MixedGroup } from './mixed-group.js';
 
+const SERVER_PORT = 16379;
 const SENTINEL_PORT = 26379;
 
 function namedMaster(group: MixedGroup, host: string) {
@@ -56,6 +58,17 @@ test.each(['b', 'bc'])(
     replacesSilentMasterQuickly(group);
   },
 );
+
+test('the members of an upgraded group have one dataset id, from the first one on', () => {
+  const group = new MixedGroup(THREE);
+  const ids = group.hosts.map((host) => {
+    group.restart(host);
+    return infoFields(group.ask(host, SERVER_PORT, 'INFO', 'dataset')).get('dataset_id');
+  });
+  expect(ids[0]).toMatch(/^[0-9a-f]{40}$/);
+  expect(new Set(ids).size).toBe(1);
+  group.expectAllWrites();
+});
 
 test('a silent upgraded master is replaced quickly with the vote of the last release', () => {
   const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });

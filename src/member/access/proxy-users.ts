@@ -53,7 +53,7 @@ function topologyIn(report: Report): Report {
     access: undefined,
     backup: undefined,
     signs: undefined,
-    group: report.group && { ...report.group, signs: undefined },
+    group: report.group && { ...report.group, signs: report.group.signs && [] },
     trouble: undefined,
     notes: [],
     typedNotes: undefined,

@@ -359,6 +359,7 @@ export class WatchedServer {
       this.replication = infoFields(reply);
       this.noteMode(this.replication);
     });
+    this.checkDataset(connection);
     this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
@@ -369,6 +370,17 @@ export class WatchedServer {
     });
     for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, firstSources);
+  }
+
+  private checkDataset(connection: ClientConnection): void {
+    const { datasetId } = this.context.settings;
+    if (datasetId === undefined) return;
+    this.askToPrepare(connection, ['INFO', 'dataset'], (reply) => {
+      const found = infoFields(reply).get('dataset_id');
+      if (found === undefined || found === datasetId()) return;
+      this.isPrepared = false;
+      this.problem = 'it has another dataset';
+    });
   }
 
   /**

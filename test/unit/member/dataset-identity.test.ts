@@ -188,7 +188,8 @@ describe('an empty group', () => {
     expect(attempt(world, 'app', 'GET', 'n')).toBe('WITHHELD');
     stop(world, ...THREE.members);
     for (const mount of mounts) mount();
-    expect(call(formed(THREE, world), 'app', 'INCR', 'n')).toBe(2);
+    formed(THREE, world).advance(3000);
+    expect(call(world, 'app', 'INCR', 'n')).toBe(2);
   });
 
   test('gets no command from a running sidecar, even if clients need no password', () => {

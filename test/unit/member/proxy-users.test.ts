@@ -51,6 +51,24 @@ describe.each<[string, ServedOptions, number | undefined]>([
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
   });
 
+  test('it serves a new group with the same user only after consent', () => {
+    const line = `user ${USER.username} on #${new NodeHashing().sha256Hex(USER.password)} ${RULES.join(' ')}`;
+    const configured = { ...options, directives: [line] };
+    const world = formed(configured);
+    const front = world.startFront('app', options, {
+      username: USER.username,
+      passwords: () => [USER.password],
+    });
+    expect(call(world, 'app', 'INCR', 'n')).toBe(1);
+    for (const host of THREE.members) world.loseDisk(host);
+    formed(configured, world);
+    expect(world.holdsWithin(() => world.notesOf('a').join().includes('Sidecars refuse'), 15_000)).toBe(true);
+    expect(world.holdsWithin(() => front.proxy.isReady, 5000)).toBe(false);
+    expect(world.order('a', 'adopt-sidecars')).toBeNull();
+    world.until(() => front.proxy.isReady, LIMIT_MS);
+    expect(call(world, 'app', 'INCR', 'n')).toBe(1);
+  });
+
   test('it gets neither a secret nor the hash of a password', () => {
     const world = withUser(options);
     const { secret } = JSON.parse(
