@@ -2,7 +2,8 @@
 declare global {
   interface Buffer {
     latin1Slice(start?: number, end?: number): string;
-    latin1Write(text: string, offset?: number, length?: number): number;
+    /** Node 22.7 throws without the length. */
+    latin1Write(text: string, offset: number, length: number): number;
   }
 }
 export {};

@@ -76,7 +76,7 @@ function payloadBytes(body: MessageBody): number {
 }
 
 function writeHeader(bytes: Buffer, header: MessageHeader): void {
-  bytes.latin1Write(SIGNATURE, HeaderAt.signature);
+  bytes.latin1Write(SIGNATURE, HeaderAt.signature, SIGNATURE.length);
   bytes.writeUInt32BE(bytes.length, HeaderAt.totalLength);
   bytes.writeUInt16BE(PROTOCOL_VERSION, HeaderAt.version);
   bytes.writeUInt16BE(header.port, HeaderAt.port);
@@ -119,7 +119,7 @@ function writePayload(bytes: Buffer, body: MessageBody): void {
     case 'publishshard': {
       bytes.writeUInt32BE(body.channel.length, HEADER_BYTES);
       bytes.writeUInt32BE(body.message.length, HEADER_BYTES + 4);
-      bytes.latin1Write(body.channel, HEADER_BYTES + PUBLISH_HEAD_BYTES);
+      bytes.latin1Write(body.channel, HEADER_BYTES + PUBLISH_HEAD_BYTES, body.channel.length);
       copyPayload(body.message, bytes, HEADER_BYTES + PUBLISH_HEAD_BYTES + body.channel.length);
       return;
     }
@@ -168,7 +168,7 @@ function encodeExtensions(extensions: Extensions): Buffer[] {
 
 function nameExtension(type: number, name: string): Buffer {
   const extension = emptyExtension(type, name.length + 1);
-  extension.latin1Write(name, EXTENSION_HEADER_BYTES);
+  extension.latin1Write(name, EXTENSION_HEADER_BYTES, name.length);
   return extension;
 }
 

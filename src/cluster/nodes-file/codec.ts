@@ -21,6 +21,7 @@ const NUMBER = /^[0-9]{1,16}$/;
 const ADDRESS = /^(.*):([0-9]{1,5})(?:@([0-9]{1,5}))?$/;
 const SLOTS = /^([0-9]{1,5})(?:-([0-9]{1,5}))?$/;
 const MOVE = /^\[([0-9]{1,5})-([<>])-([0-9a-z]{40})\]$/;
+const EXTRA_FIELD = /^[a-z][a-z0-9-]*=[^=]*$/;
 const FIELDS_BEFORE_SLOTS = 8;
 /** Not in Redis: see {@link ClusterView.datasetShardId}. */
 const DATASET_SHARD = 'datasetShard';
@@ -63,7 +64,7 @@ function notesOn(node: KnownNode, view: ClusterView): string {
   const names = [node.hostname, `tls-port=${clientPort(node, view, true)}`];
   if (node.humanName !== '') names.push(`nodename=${node.humanName}`);
   names.push(`shard-id=${node.shardId}`);
-  return `,${names.join(',')}`;
+  return `,${[...names, ...node.unknownFields].join(',')}`;
 }
 
 export interface ReadingContext {
@@ -193,7 +194,8 @@ class NodeRecord {
         node.shardId = value;
         return;
       default:
-        if (!ANNOUNCED_AGAIN.includes(name)) throw this.corrupt();
+        if (!EXTRA_FIELD.test(field)) throw this.corrupt();
+        if (!ANNOUNCED_AGAIN.includes(name)) node.unknownFields.push(field);
     }
   }
 

@@ -72,6 +72,8 @@ export class KnownNode {
   busPort: number;
   /** `cluster-announce-hostname` of that node; empty: none. */
   hostname = '';
+  /** The `name=value` fields of a newer server in nodes.conf, which are written back for it. */
+  readonly unknownFields: string[] = [];
   /** `cluster-announce-human-nodename` of that node; empty: none. */
   humanName = '';
   /** `cluster-announce-client-ipv4` and its kin of a Valkey node. They come with each of its pings, and are not saved. */

@@ -48,7 +48,7 @@ export class ListpackBuilder {
       if (wide !== null) return this.appendInteger(wide);
     }
     const at = this.appendSpace(text.length);
-    this.bytes.latin1Write(text, at);
+    this.bytes.latin1Write(text, at, text.length);
   }
 
   /** As {@link append}, for an element that lies in a buffer. */

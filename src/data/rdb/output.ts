@@ -206,7 +206,7 @@ export class RdbOutput {
     const length = text.length;
     this.reserve(length);
     if (length > SHORT_STRING) {
-      this.used += this.bytes.latin1Write(text, this.used);
+      this.used += this.bytes.latin1Write(text, this.used, text.length);
       return;
     }
     const bytes = this.bytes;

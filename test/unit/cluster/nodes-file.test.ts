@@ -32,6 +32,11 @@ describe('nodes.conf', () => {
     expect(ofValkey).toBe(plain);
   });
 
+  it('keeps the fields of a newer server', () => {
+    const text = TEXT_7_2.replaceAll(',tls-port', ',replica-priority=7,tls-port');
+    expect(formatNodesFile(parseNodesFile(text, context)).match(/,replica-priority=7 /g)).toHaveLength(3);
+  });
+
   it('can be read in the format of Redis 7.2', () => {
     const view = parseNodesFile(TEXT_7_2, context);
     expect(view.myself.id).toBe(A);
@@ -97,7 +102,7 @@ describe('nodes.conf', () => {
     ['an invalid id', 'XYZ 127.0.0.1:1@2 myself,master - 0 0 1 connected'],
     ['a slot out of range', `${A} 127.0.0.1:1@2 myself,master - 0 0 1 connected 16384`],
     ['an unknown flag', `${A} 127.0.0.1:1@2 myself,master,odd - 0 0 1 connected`],
-    ['an unknown auxiliary field', `${A} 127.0.0.1:1@2,,odd=1 myself,master - 0 0 1 connected`],
+    ['an auxiliary field without a value', `${A} 127.0.0.1:1@2,,odd myself,master - 0 0 1 connected`],
     ['a port out of range', `${A} 127.0.0.1:70000@2 myself,master - 0 0 1 connected`],
     ['an epoch out of range', `${A} 127.0.0.1:1@2 myself,master - 0 0 9223372036854775808 connected`],
     ['a node that is its own master', `${A} 127.0.0.1:1@2 myself,slave ${A} 0 0 1 connected`],

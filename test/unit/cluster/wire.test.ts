@@ -264,7 +264,7 @@ describe('the decoder', () => {
         const bytes = Buffer.from(content);
         bytes.writeUInt16BE(1, 8);
         bytes.writeUInt16BE(type, 12);
-        bytes.latin1Write(ID, 40);
+        bytes.latin1Write(ID, 40, ID.length);
         for (const [at, value] of changes) if (at >= 14 && at < bytes.length) bytes[at] = value;
         const { outcome } = decodeMessage(bytes);
         expect(['message', 'unknown-type', 'wrong-length', 'refused', 'other-version']).toContain(outcome);

@@ -21,6 +21,7 @@ import {
   unlinkSync,
   writeFileSync,
   type Stats,
+  type StatsFs,
 } from 'node:fs';
 import { resolve } from 'node:path';
 import type {
@@ -88,7 +89,7 @@ export class NodeDisk implements Disk {
   freeBytes(path: string, callback: (bytes: number | null) => void): void {
     // Some file systems report no size at all.
     statfs(path, (error, stats) =>
-      callback(error === null && stats.blocks > 0 ? stats.bavail * stats.bsize : null),
+      callback(error === null && stats.blocks > 0 ? stats.bavail * blockBytesOf(stats) : null),
     );
   }
 
@@ -249,6 +250,11 @@ function holdOpen(path: string): number | null {
     // There is no such file, or it cannot be read. The rename works without the descriptor.
     return null;
   }
+}
+
+/** The counts are in fragments, which are smaller than `bsize` on some file systems. Older releases of Node do not tell their size. */
+function blockBytesOf({ bsize, frsize = bsize }: StatsFs & { readonly frsize?: number }): number {
+  return frsize > 0 ? frsize : bsize;
 }
 
 function overrideUmask(descriptor: number, permissions: number): void {

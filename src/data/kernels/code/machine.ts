@@ -122,7 +122,8 @@ export function formatShort(value: Int, to: Int): Int {
 export function formatWide(at: Int, to: Int): Int {
   const value = loadWide(at);
   if (Number.isSafeInteger(value)) return writeInteger(memory, to, value, integerLength(value));
-  return to + memory.latin1Write(String(view.getBigInt64(at, true)), to);
+  const digits = String(view.getBigInt64(at, true));
+  return to + memory.latin1Write(digits, to, digits.length);
 }
 
 /** Stores a text in 64 bits, if it is such an integer in its canonical form. */

@@ -4,7 +4,7 @@
  */
 
 const ABSENT: ReadonlySet<string> = new Set([
-  '@array',
+  ...['@array', '@search', '@json', '@timeseries', '@bloom', '@cuckoo', '@cms', '@topk', '@tdigest'],
   ...['arcount', 'ardel', 'ardelrange', 'arget', 'argetrange', 'argrep', 'arinfo', 'arinsert', 'arlastitems'],
   ...['arlen', 'armget', 'armset', 'arnext', 'arop', 'arring', 'arscan', 'arseek', 'arset'],
   ...['vadd', 'vcard', 'vdim', 'vemb', 'vgetattr', 'vinfo', 'vismember', 'vlinks', 'vrandmember', 'vrange'],
@@ -15,7 +15,10 @@ const ABSENT: ReadonlySet<string> = new Set([
   ...['client|caching', 'client|tracking'],
 ]);
 
+/** The commands of the modules that Redis 8 bundles. */
+const OF_MODULE = /^(?:_?ft|search|json|ts|timeseries|bf|cf|cms|topk|tdigest)\.[\w.|-]+$/;
+
 /** @param name in lower case: `vadd`, `hotkeys|get`, `@array` */
 export function isAbsentCommand(name: string): boolean {
-  return ABSENT.has(name);
+  return ABSENT.has(name) || OF_MODULE.test(name);
 }

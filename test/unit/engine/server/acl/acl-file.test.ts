@@ -36,6 +36,13 @@ describe('an ACL file', () => {
     expect(writeAclFile(contents.users.values())).toBe(text);
   });
 
+  test("rules for Redis 8's modules are kept, and a mistyped command is still refused", () => {
+    expect(read('user app on +@all -@search -ft.dropindex +json.get\n').rules).toContain(
+      '-@search -ft.dropindex +json.get',
+    );
+    expect(errorsOf('user app on +jsno.get\n')).toContain('Unknown command');
+  });
+
   test('comments and empty lines are ignored', () => {
     expect(errorsOf('# who is who\n\n  user alice on  \n')).toBe('');
   });
