@@ -8,8 +8,8 @@ import type { FileLock } from '../../base/platform/platform.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 
-/** The directives that name the files. */
-export type LockedFile = 'dbfilename' | 'appenddirname' | 'cluster-config-file' | 'durable-group-file';
+/** The directives that name the files. nodes.conf has its own lock (cluster/nodes-file/lock.ts). */
+export type LockedFile = 'dbfilename' | 'appenddirname' | 'durable-group-file';
 
 export class FileInUseError extends Error {
   override readonly name = 'FileInUseError';
@@ -31,7 +31,6 @@ export class FileLocks {
     const files: readonly (LockedFile | false)[] = [
       values.appendonly && 'appenddirname',
       values.save.length > 0 && values.dbfilename !== '' && 'dbfilename',
-      values['cluster-enabled'] && 'cluster-config-file',
       values['min-replicas-to-acknowledge'] > 0 && 'durable-group-file',
     ];
     for (const file of files) {
