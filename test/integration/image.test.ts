@@ -2,6 +2,7 @@
 import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -111,3 +112,22 @@ test(
     expect(member.output).not.toMatch(/debugger|inspector/i);
   },
 );
+
+test('the health check finds the port behind the `--` of docker-init', async () => {
+  needs('loopback-addresses');
+  const port = await freeMemberPort();
+  const site = createServer((_request, response) => response.end('alive\n')).listen(port + 2000, '127.0.0.1');
+  onTestFinished(() => void site.close());
+  await once(site, 'listening');
+  const first = start([
+    process.execPath,
+    '-e',
+    'process.stdin.resume()',
+    '--',
+    'serve',
+    '--port',
+    String(port),
+  ]);
+  const check = start([...instruction('HEALTHCHECK'), String(first.child.pid)]);
+  expect([await check.status, check.output]).toEqual([0, 'alive\n']);
+});
