@@ -214,8 +214,8 @@ describe.each(ORACLES)('CONFIG REWRITE, compared with %s', (oracle) => {
       await Promise.all(servers.map(change));
       const [mine, theirs] = servers.map(linesOf);
       expectSame(oracle, 'CONFIG REWRITE', mine?.kept, theirs?.kept);
-      // Stock always writes these, even with their defaults.
-      const always = /^latency-tracking-info-percentiles/;
+      // Stock always writes these, even with their defaults. The line of the user would override a later `requirepass`.
+      const always = /^(?:latency-tracking-info-percentiles|user default on nopass )/;
       expectSame(
         oracle,
         'CONFIG REWRITE',

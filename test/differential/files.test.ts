@@ -109,6 +109,7 @@ describe.each(ORACLES)('an append-only directory and %s', (oracle) => {
       `appendonly.aof.2.base.${preamble === 'yes' ? 'rdb' : 'aof'}`,
       'appendonly.aof.2.incr.aof',
       'appendonly.aof.manifest',
+      'appendonly.aof.watermark',
     ]);
   });
 

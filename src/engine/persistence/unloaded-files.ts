@@ -37,13 +37,14 @@ export class UnloadedFiles {
   get lostManifestProblem(): string | null {
     const { directory } = this;
     if (!this.isGuarded || this.hasLog) return null;
+    const { logFiles } = this;
     const showsWrites = (name: string): boolean => {
-      if (name.endsWith('.watermark')) return true;
+      if (name.endsWith('.watermark')) return logFiles.length > 1;
       // A crash while the AOF is first written from the snapshot leaves such files too.
       const emptyBytes = name.endsWith('.incr.aof') ? 0 : EMPTY_BASE_BYTES;
       return !this.hasSnapshot && (directory.sizeOf(bytesFromText(name)) ?? 0) > emptyBytes;
     };
-    if (!this.logFiles.some(showsWrites)) return null;
+    if (!logFiles.some(showsWrites)) return null;
     return (
       `${directory.path} has the files of an AOF, but ${directory.manifestPath} is missing. ` +
       'Restore the manifest, or move that directory away to start without its data.'
