@@ -7,7 +7,6 @@ import { formatDataset, readDataset } from './datasets.js';
 import { refuse, unavailable } from './errors.js';
 import { SourceIdentity } from './identity.js';
 import { Census } from './source/census.js';
-import { expectRoomToRead } from './source/eviction-watch.js';
 import { KeyReader, mergedLibraries } from './source/key-reading.js';
 import { bytesOf, restoreCommands } from './source/value-reader.js';
 import { writeCounters } from './source/write-counters.js';
@@ -22,7 +21,6 @@ export async function copyByScan(context: MigrationContext, replacesCopy = false
   const { source, target } = context;
   const claim = new ImportClaim(context);
   const guard = new CopyGuard(context, replacesCopy);
-  await retrying(context, () => expectRoomToRead(source));
   await retrying(context, () => KeyReader.with(source, (reader) => copyKeys(context, claim, guard, reader)));
   const counters = await retrying(context, () => writeCounters(source));
   const verification = await verify(context);

@@ -59,6 +59,8 @@ export interface SideHints {
 
 export class Side {
   readonly servers: Servers;
+  /** Its masters had enough free memory to be read when this step began. */
+  hadRoom = false;
 
   private constructor(
     readonly platform: Platform,

@@ -46,6 +46,8 @@ export function verify(context: MigrationContext): Promise<Verification> {
   return retrying(context, async () => {
     const { source, target, onEvent } = context;
     const [state, shards] = await Promise.all([TargetState.read(target), source.shards()]);
+    // A rollback has just filled the source, and the target keeps all data.
+    if (state.first.phase !== 'exporting') await expectRoomToRead(source);
     const census = await Census.take(context);
     expectTwoSides(shards, state.shards);
     if (state.first.phase === undefined) onEvent({ event: 'warning', text: 'The target has no migration.' });
@@ -53,8 +55,6 @@ export function verify(context: MigrationContext): Promise<Verification> {
     if (state.hasRetainedKeys)
       unavailable('A new full copy is not complete. Run `vedette migrate follow` or `copy`.');
     if (state.shards.openSlot !== null) unavailable(state.shards.openSlot);
-    // A rollback has just filled the source, and the target keeps all data.
-    if (state.first.phase !== 'exporting') await expectRoomToRead(source);
     if (shards.isCluster && census.inventory.unreachable.length > 0)
       onEvent({
         event: 'warning',

@@ -79,7 +79,7 @@ export function testStockSource(oracle: Oracle): void {
 
   async function leaveLittleRoom(source: Member): Promise<void> {
     const usedBytes = Number(await source.info('used_memory', 'memory'));
-    await send(source, `CONFIG SET maxmemory ${usedBytes + 1_200_000}`);
+    await send(source, `CONFIG SET maxmemory ${usedBytes + 1_250_000}`);
   }
 
   describe(`vedette migrate from ${oracle}`, { timeout: 180_000 }, () => {

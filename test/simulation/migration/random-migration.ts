@@ -120,6 +120,8 @@ class RandomMigration {
         () => this.abort(random.chance(0.3), 0.5),
       ],
       [phase === undefined ? 0 : 3, () => this.useWrongAddress()],
+      [phase === undefined ? 0 : phase === 'complete' ? 4 : 1.5, () => this.useClone()],
+      [phase === 'importing' && this.isHistoryBroken ? 3 : 0, () => this.copyWithConsent()],
       [2, () => this.addKeys(1 + random.integer(6))],
       [4, () => this.overwriteKeys(1 + random.integer(3))],
       [phase === 'complete' && this.areWritersStopped ? 4 : 0, () => this.writeToAbandonedSource()],
@@ -211,24 +213,40 @@ class RandomMigration {
     const { deployments, operator } = this;
     const other = deployments.addressOf('other');
     const { from, to } = operator.common;
-    const cloneOf = (side: SideName): string =>
-      side === deployments.clusterSide ? other : deployments.clone(deployments.masters(side)[0]);
-    const flags = this.pick<() => Flags>([
-      () => ({ from: other }),
-      () => ({ from: other }),
-      () => ({ to: other }),
-      () => ({ to: other }),
-      () => ({ from: to, to: from }),
-      () => ({ from: to }),
-      () => ({ from: cloneOf('source') }),
-      () => ({ to: cloneOf('target') }),
-      () => ({ to: cloneOf('target') }),
-    ])();
+    const flags = this.pick<Flags>([
+      { from: other },
+      { from: other },
+      { to: other },
+      { to: other },
+      { from: to, to: from },
+      { from: to },
+    ]);
     const step = this.pick<Step>(['rollback', 'rollback', 'cutover', this.copyStep, 'verify']);
     const sourceLost = step === 'cutover' && this.random.chance(0.3) ? { sourceLost: true as const } : {};
     // An empty source would be a proper target.
     if (flags.to === from && deployments.dataAt(deployments.masters('source')).size === 0) return;
     (await operator.finish(operator.start(step, { ...flags, ...sourceLost }))).kill();
+  }
+
+  /** The operator takes a clone of one side for that side. */
+  private async useClone(): Promise<void> {
+    const { deployments, operator } = this;
+    const side = this.pick(['source', 'target', 'target'] as const);
+    if (side === deployments.clusterSide) return;
+    const address = deployments.clone(deployments.masters(side)[0]);
+    const step = this.pick<Step>(['rollback', 'rollback', 'cutover', this.copyStep]);
+    operator.note(`the ${side} is cloned`);
+    (
+      await operator.finish(operator.start(step, side === 'source' ? { from: address } : { to: address }))
+    ).kill();
+  }
+
+  private async copyWithConsent(): Promise<void> {
+    const { copyStep } = this;
+    const message = (await this.finish(this.start(copyStep))).output.replaceAll(/\s+/g, ' ');
+    if (!message.includes('add --replace-copy')) return;
+    this.giveUpCopy(message);
+    await this.finish(this.start(copyStep, { replaceCopy: true }));
   }
 
   /** @param consentShare how often the operator gives the flag that a refusal asks for */

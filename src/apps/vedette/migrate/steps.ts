@@ -19,6 +19,7 @@ import { MigrationFollower } from '../../../operations/migration/follow.js';
 import { SourceIdentity } from '../../../operations/migration/identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
 import { copyByScan } from '../../../operations/migration/scan-copy.js';
+import { expectRoomToRead } from '../../../operations/migration/source/eviction-watch.js';
 import { describeClone } from '../../../operations/migration/target/ownership.js';
 import { TargetState } from '../../../operations/migration/target/state.js';
 import { unfenceSource } from '../../../operations/migration/unfence.js';
@@ -146,6 +147,8 @@ async function run(
     case 'follow':
       return await follow(context, state, replacesCopy, isClone);
     case 'copy':
+      // The check itself could make the source evict keys.
+      await retrying(context, () => expectRoomToRead(context.source));
       return (
         (await blockersOf(context, step, replacesCopy)) ??
         verificationResult(await copyByScan(context, replacesCopy))

@@ -296,7 +296,7 @@ const sourceMemory: Rule = function* ({ inventory, shards }) {
       );
     const lack = describeLackOfRoom(name, info);
     if (lack !== null)
-      yield finding('warning', 'memory', `${lack} \`verify\` and \`copy\` need --allow-eviction.`);
+      yield finding('warning', 'memory', `${lack} \`verify\` and \`copy\` may need --allow-eviction.`);
     const number = (field: string): number => Number(info.get(field) ?? 0);
     const freeBytes = Math.max(0, number('maxmemory') - countedBytes(info));
     const neededBytes =

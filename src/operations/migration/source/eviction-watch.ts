@@ -7,7 +7,7 @@ import { refuse } from '../errors.js';
 import type { Side } from '../side.js';
 
 /** A server that evicts all the time stays closer than this to its `maxmemory`. Connections and statistics need about as much. */
-const MIN_HEADROOM_BYTES = 1024 * 1024;
+const MIN_HEADROOM_BYTES = 1_000_000;
 /** Values can grow between their measurement and their reading. */
 const MIN_HEADROOM_SHARE = 0.01;
 
@@ -23,14 +23,15 @@ export function describeLackOfRoom(name: string, info: InfoFields): string | nul
     : null;
 }
 
-/** @throws MigrationError */
+/** Checks once in each step, because the step itself uses some of the room. @throws MigrationError */
 export async function expectRoomToRead(side: Side): Promise<void> {
-  if (side.hints.allowsEviction === true) return;
+  if (side.hints.allowsEviction === true || side.hadRoom) return;
   for (const { address } of (await side.shards()).masters) {
     const problem = describeLackOfRoom(formatAddress(address), await side.info(address));
     if (problem !== null)
       refuse(`${problem} Raise maxmemory there, or add --allow-eviction to accept the loss of keys.`);
   }
+  side.hadRoom = true;
 }
 
 export class EvictionWatch {
