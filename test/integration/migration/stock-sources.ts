@@ -123,7 +123,6 @@ export function testStockSource(oracle: Oracle): void {
       const { source, run } = await sourceWith('maxmemory-policy allkeys-lru', 'rdbcompression no');
       await source.call('EVAL', "redis.call('HSET', 'hash', 'large', string.rep('x', 2000000))", '0');
       await source.call('EVAL', "for n = 1, 200 do redis.call('HSET', 'hash', n, n) end", '0');
-      await leaveLittleRoom(source);
       for (const [rules, reason] of [
         ['+@all', 'cannot be split'],
         ['-memory', 'cannot be split'],
@@ -131,6 +130,7 @@ export function testStockSource(oracle: Oracle): void {
         ['+memory', 'refuses EVAL_RO'],
       ]) {
         await send(source, `ACL SETUSER default ${rules}`);
+        await leaveLittleRoom(source);
         expect(await run(1, 'verify')).toMatch(new RegExp(`key "hash" .*${reason}.* Raise maxmemory`));
       }
       expect(await source.info('evicted_keys', 'stats')).toBe('0');
@@ -146,6 +146,7 @@ export function testStockSource(oracle: Oracle): void {
       expect(await source.info('evicted_keys', 'stats')).toBe('0');
       // Without scripts nothing measures names, and the requests that repeat this one exceed the free memory.
       await send(source, 'ACL SETUSER default -eval_ro');
+      await leaveLittleRoom(source);
       expect(await run(1, 'verify')).toMatch(/has evicted 1 key while it was read.* Raise maxmemory/);
     });
 
