@@ -29,8 +29,9 @@ import { SourceIdentity } from './identity.js';
 import { prepareWithoutSource } from './lost-source.js';
 import { Census, expectNoKeysWithoutSlots } from './source/census.js';
 import { hasOwnFence, isFenced } from './source/fence.js';
-import type { Inventory } from './source/inventory.js';
+import { describeProblems, type Inventory, type SourceServer } from './source/inventory.js';
 import { UserRollback } from './source/user-rollback.js';
+import { dismissWaitingClients } from './source/waiting-clients.js';
 import { writeCounters } from './source/write-counters.js';
 import { copyAccess } from './target/access-copy.js';
 import { catchUp } from './target/catch-up.js';
@@ -69,6 +70,7 @@ export class Cutover {
   private fencedAtMs: number | null = null;
   private mayBeFenced = false;
   private report = NO_FENCE;
+  private fenced: readonly SourceServer[] = [];
   /** Without a fence, a change of the source's write counters reveals a forgotten writer. */
   private counters: string | null = null;
 
@@ -95,10 +97,14 @@ export class Cutover {
       else if (phase === 'importing') await this.cutOver(state);
       else await retrying(context, () => this.repeat());
       const sinceMs = operation === undefined ? this.fencedAtMs : null;
-      return {
-        pauseMs: sinceMs === null ? null : Math.round(context.platform.clock.monotonicMs() - sinceMs),
-        ...this.report,
-      };
+      const pauseMs = sinceMs === null ? null : Math.round(context.platform.clock.monotonicMs() - sinceMs);
+      const problems = await dismissWaitingClients(context.source.servers, this.fenced);
+      if (problems.length > 0)
+        context.onEvent({
+          event: 'warning',
+          text: `Blocked clients may go on waiting at ${describeProblems(problems)}. Restart them.`,
+        });
+      return { pauseMs, ...this.report };
     } finally {
       this.ending.abort();
       await this.following;
@@ -186,6 +192,7 @@ export class Cutover {
     else {
       this.fencedAtMs ??= context.platform.clock.monotonicMs();
       this.report = await setFence(context, before, present, begun);
+      this.fenced = present.servers;
       if (options.allowsWeakFence !== true)
         refuseWeakFence(present, this.report.unsaved, this.report.scriptable);
     }
@@ -231,6 +238,7 @@ export class Cutover {
           event: 'warning',
           text: `${name} had no fence. The target lacks any writes that it has accepted since the cutover.`,
         });
+      this.fenced = inventory.servers;
       const wasOpen = !new Census(inventory).masters.every(isFenced);
       this.report = await setFence(context, state, inventory, {
         operation,

@@ -3,6 +3,7 @@
  * `releasing` is the commit. From then on the source may have new writes, so a repetition copies again only with consent.
  */
 import { quoteBytes } from '../../base/resp/ascii.js';
+import { subjectOf } from '../../instance/administration/changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
 import { counted } from '../monitoring/format.js';
 import { rehearse, type FlushCommand } from './checking/rehearsal.js';
@@ -30,6 +31,7 @@ import type { Inventory } from './source/inventory.js';
 import { SourceSnapshots } from './source/snapshots.js';
 import { UserRollback } from './source/user-rollback.js';
 import { writeCounters } from './source/write-counters.js';
+import { copiedSubjects } from './target/access-copy.js';
 import { isSeparated } from './target/ownership.js';
 import { TargetState } from './target/state.js';
 import { verify } from './verify.js';
@@ -220,7 +222,13 @@ export class Rollback {
 
   private async returnUsers(state: TargetState): Promise<void> {
     const { context } = this;
-    await (await UserRollback.plan(context, state, await context.source.inventory())).apply();
+    const users = await UserRollback.plan(context, state, await context.source.inventory());
+    await users.apply();
+    const subjects = new Set([
+      ...copiedSubjects(state.first),
+      ...users.returned.map((name) => subjectOf('user', name)),
+    ]);
+    if (users.returned.length > 0) await state.update(0, { subjects: JSON.stringify([...subjects]) });
   }
 
   /** Resolves to a sentence about the state that it leaves. */

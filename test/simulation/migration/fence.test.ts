@@ -33,6 +33,16 @@ describe('the fence', { timeout: 60_000 }, () => {
     for (const name of names) expect([call(name, 'ACL LIST'), call(name, 'GET key:1')]).toEqual([users, '1']);
   });
 
+  test('gives blocked consumers an error', async () => {
+    const { world, run } = migration();
+    const replies: string[] = [];
+    await run(null, 'follow');
+    world.send('s1', ['BLPOP', 'jobs', '0'], (reply) => void replies.push(String(reply)));
+    await run(0, 'cutover');
+    world.advance(20);
+    expect(replies).toEqual([expect.stringContaining('UNBLOCKED')]);
+  });
+
   test('lets a verification read, also with another login', async () => {
     const { deployments, call, run } = migration();
     for (const name of ['s1', 's2']) call(name, 'ACL SETUSER admin on >word ~* &* +@all');
@@ -134,6 +144,19 @@ describe('a rollback', { timeout: 60_000 }, () => {
       ['default', 'shop'],
       'OK',
     ]);
+  });
+
+  test('lets a later migration delete a returned user that the source has deleted', async () => {
+    const { invariants, call, run } = migration();
+    await run(null, 'follow');
+    await run(0, 'cutover');
+    call('t1', SHOP);
+    await run(0, 'rollback');
+    call('s1', 'ACL DELUSER shop');
+    invariants.isAborting = true;
+    await run(0, 'abort');
+    await run(null, 'follow');
+    expect(call('t1', 'ACL USERS')).toEqual(['default']);
   });
 
   test('changes no data if it cannot revoke a login', async () => {

@@ -78,6 +78,11 @@ export class UserRollback {
     return plan;
   }
 
+  /** The users that both sides will share. A later migration deletes them from the target if the source has deleted them. */
+  get returned(): string[] {
+    return this.servers[0].users === null ? [] : this.touched.filter((name) => this.ofTarget.has(name));
+  }
+
   /** The target's users that the source will not have. */
   get missing(): string[] {
     const [{ users }] = this.servers;
