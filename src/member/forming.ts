@@ -134,11 +134,13 @@ export class Forming {
           signs,
         };
         folder.setGroupFileAside();
+        folder.setOrphanedLogAside(machine.platform.clock.nowMs());
         folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
         return [];
       }
       case 'join': {
         const { group, secret, keyring } = formation;
+        folder.setOrphanedLogAside(machine.platform.clock.nowMs());
         folder.save({ group, secret, keyring, name: self }, announce(`Joined the group ${group.id}.`));
         return [];
       }

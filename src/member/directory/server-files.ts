@@ -133,11 +133,26 @@ export class ServerFiles {
     ];
     // Beside data that the server loads, another snapshot is most likely a copy of them.
     const hasData = this.hasLog || this.hasSnapshot;
-    return dataFilesIn(this.disk, directory).filter(
-      (path) =>
-        !known.includes(join(directory, path)) &&
-        (!hasData || /^(?!.*(damaged|lost|rewound)-).*\.aof$/.test(path)),
-    );
+    const { orphanedLogPaths } = this;
+    return dataFilesIn(this.disk, directory).filter((name) => {
+      const path = join(directory, name);
+      if (known.includes(path)) return orphanedLogPaths.includes(path);
+      return !hasData || /^(?!.*(damaged|lost|rewound)-).*\.aof$/.test(name);
+    });
+  }
+
+  /** Keeps the server's first AOF from overwriting the files of another. @throws the system's error */
+  setOrphanedLogAside(nowMs: number): void {
+    const target = join(this.location.directory, `damaged-${timestampOf(nowMs)}`);
+    for (const path of this.orphanedLogPaths) {
+      this.disk.makeDirectorySync(target);
+      moveTree(this.disk, path, join(target, basename(path)));
+    }
+  }
+
+  /** Before the first start: the files of an AOF without its manifest, unless the repair would refuse them. They look like those of an interrupted start. */
+  private get orphanedLogPaths(): string[] {
+    return this.hasLog || (this.hasLoggedWrites && !this.hasSnapshot) ? [] : this.logPaths();
   }
 
   get hasNodesFile(): boolean {

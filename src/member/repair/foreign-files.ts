@@ -8,6 +8,7 @@
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../base/platform/platform.js';
 import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import { DATASET_DIRECTIVE } from '../../instance/administration/served-dataset.js';
 import { textIn, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
 import { RETRY_MS } from '../times.js';
@@ -49,7 +50,10 @@ export class ForeignFiles {
       .filter(({ head = '' }) => !(head.includes(BY_MEMBER_FIELD) && head.includes(memberId)))
       .map(({ path, sizeBytes, head }) => ({ path, fingerprint: hash.sha256Hex(`${sizeBytes} ${head}`) }));
     const listPath = join(dirname(this.files.configPath('server')), KNOWN_FILE);
-    const list = textIn(disk, listPath);
+    const saved = this.files.savedConfig('server');
+    // An earlier release marks no snapshot, also after a rollback to it.
+    const isFromEarlierRelease = saved.length > 0 && !saved.some(([name]) => name === DATASET_DIRECTIVE);
+    const list = isFromEarlierRelease ? null : textIn(disk, listPath);
     const unknown = others.find(({ fingerprint }) => list?.includes(fingerprint) !== true);
     const isIgnored = list !== null && disk.statusSync(join(directory, config.manifestFile)) !== null;
     this.found = isIgnored ? (unknown?.path ?? null) : null;

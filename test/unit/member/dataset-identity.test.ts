@@ -238,6 +238,20 @@ describe('an empty group', () => {
   );
 });
 
+test('the base of an AOF without its manifest prevents a founding, and outlasts the consent', () => {
+  const world = new ServedWorld();
+  const name = 'appendonly.aof.1.base.rdb';
+  const disk = diskOf(world, 'a');
+  disk.put(`${DIRECTORY}/appendonlydir/${name}`, 'data');
+  world.start('a', ONE);
+  world.advance(3000);
+  expect([world.serverOf('a'), world.notesOf('a').join()]).toEqual([null, expect.stringContaining(name)]);
+  expect(world.order('a', 'start-empty')).toBeNull();
+  untilReady(world, ['a']);
+  const aside = disk.list(DIRECTORY).find((each) => each.startsWith('damaged-'));
+  expect(disk.text(`${DIRECTORY}/${aside}/${name}`)).toBe('data');
+});
+
 describe("a snapshot in a member's directory", () => {
   const PATH = `${DIRECTORY}/dump.rdb`;
 
@@ -259,6 +273,18 @@ describe("a snapshot in a member's directory", () => {
     expect([world.serverOf('a'), world.notesOf('a').join()]).toEqual([null, expect.stringContaining(PATH)]);
     diskOf(world, 'a').rename(PATH, `${PATH}.old`);
     untilReady(world, ['a']);
+  });
+
+  test('does not count if an earlier release has run last, which marks none', () => {
+    const world = formed(ONE, new ServedWorld({ seed: 7 }));
+    const [disk, config] = [diskOf(world, 'a'), `${DIRECTORY}/member/server.conf`];
+    stop(world, 'a');
+    disk.put(PATH, foreignSnapshot());
+    disk.put(config, disk.text(config)!.replace(/^dataset-state .*\n/m, ''));
+    start(world, 'a');
+    stop(world, 'a');
+    start(world, 'a');
+    expect(call(world, 'a', 'DBSIZE')).toBe(0);
   });
 
   test('is loaded at the founding, and outlasts a full resynchronization', () => {
