@@ -97,7 +97,10 @@ export async function restore(
       );
     else if (intoServers?.guard?.isComplete === true)
       screen.error('The keys are restored, and clients are served.');
-    else if (isChanged) screen.error(`The restore is incomplete${mark}. Run the same command again.`);
+    else if (isChanged)
+      screen.error(
+        `The restore is incomplete${mark}. Run the same command again. Until then the target serves incomplete data.`,
+      );
     else if (from !== undefined) screen.error('The target is unchanged.');
     return 1;
   } finally {

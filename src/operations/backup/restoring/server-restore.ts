@@ -264,7 +264,10 @@ export class ServerRestore {
     contents: Contents,
   ): Promise<void> {
     const { replaces } = this.request;
-    await masters.each(checkWritable);
+    // A master without slots gets only the flush.
+    await masters.each(async (master) =>
+      replaces || master.slot !== -1 ? await checkWritable(master) : undefined,
+    );
     try {
       await guard.begin(masters, replaces ? null : (served) => this.expectEmpty(served));
       await startBranch(masters, guard.branch, dataset);
