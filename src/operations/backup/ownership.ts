@@ -126,15 +126,21 @@ export async function claimPlace(
     const living = await livingMaster(masters, trace, states, !isAtFormerAddress);
     if (living !== null) await refuseBesideOwner(`its master ${living} still runs`);
   }
+  const warning =
+    `The source does not continue the backups in ${place.description}, because ${compareDatasets(identity, newest.last).reason}. ` +
+    `Their last restore point, ${formatMoment(newest.lastMs)}, is kept until you delete it`;
+  // A single backup has only this warning to tell of a server that has restarted from an older file.
+  const isOlder =
+    !follows && identity.label === null && compareDatasets(identity, newest.last).relation === 'lacks-writes';
   if (own === newest && rivals.length === 0 && systems.length === 1)
-    return { system, identity, warning: null };
+    return { system, identity, warning: isOlder ? warning : null };
 
   const isSuperseded =
     own !== undefined &&
     current.some(({ manifest, lastMs }) => rivals.includes(systemOf(manifest)) && lastMs > own.lastMs);
   const objection =
     own === undefined && identity.label?.branch.cause === 'separate'
-      ? `dataset ${shortId(identity.label.id)} is a clone that was separated`
+      ? `dataset ${shortId(identity.label.id)} is a clone of a group, or was moved to new names`
       : isSuperseded || (isRefused && own !== newest)
         ? 'it was backed up here while this source ran too'
         : null;
@@ -144,10 +150,7 @@ export async function claimPlace(
       objection,
       ' If this source has replaced that deployment, run `vedette backup` once with --take-over.',
     );
-  const warning =
-    `The source does not continue the backups in ${place.description}, because ${compareDatasets(identity, newest.last).reason}. ` +
-    `Their last restore point, ${formatMoment(newest.lastMs)}, is kept until you delete it`;
-  return { system, identity, warning: own === undefined ? warning : null };
+  return { system, identity, warning: own === undefined || isOlder ? warning : null };
 }
 
 export function foreignPlace(place: Place, evidence: string, advice = ''): BackupError {

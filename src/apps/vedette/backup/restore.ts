@@ -120,7 +120,7 @@ async function abandon(
   if (screen.isJson) screen.json({ ok: true, targets, deletedKeys });
   else
     screen.line(
-      `Gave up the restore into ${listed(targets, 6)}, and deleted ${counted(deletedKeys, 'key')}. Clients are served.`,
+      `Gave up the restore into ${listed(targets, 6)}, and deleted ${counted(deletedKeys, 'key')}.`,
     );
   return 0;
 }

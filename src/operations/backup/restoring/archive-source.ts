@@ -15,10 +15,11 @@ import { MARKER_KEY } from '../format/restore-marker.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
-import { timelineOf } from '../format/timeline.js';
+import { momentAtOrBefore, timelineOf } from '../format/timeline.js';
 import {
   emptyText,
   formatMoment,
+  keysOf,
   suddenlyEmpty,
   unownedSlotsText,
   unreachableUntilMs,
@@ -100,6 +101,7 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         parts,
         isMidRestore,
         losses: losses.filter(({ isDeleted }) => !isDeleted),
+        earlierMs: lastWithKeysBefore(catalog, plan.atMs),
         settle,
         silence: silenceOf(plan, slots, isLast),
         readAccess,
@@ -117,6 +119,19 @@ function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotMask): bo
         wanted.subarray(first, last + 1).includes(1) || (first <= markerSlot && markerSlot <= last),
     ) ?? true
   );
+}
+
+function lastWithKeysBefore(catalog: Catalog, atMs: number): number | undefined {
+  const timeline = timelineOf(catalog);
+  return [
+    ...catalog.manifests.flatMap((manifest) =>
+      manifest.isWhole && (keysOf(manifest) ?? 0) > 0 ? manifest.atMs : [],
+    ),
+    ...timeline.marks.flatMap((mark) => momentAtOrBefore(timeline, mark.atMs - 1) ?? []),
+  ]
+    .filter((timeMs) => timeMs < atMs)
+    .sort((a, b) => a - b)
+    .at(-1);
 }
 
 function silenceOf(

@@ -40,6 +40,8 @@ export interface Dataset {
   readonly label?: DatasetLabel | null;
   /** The lost data that the location has at other moments, oldest first. */
   readonly losses?: readonly Loss[];
+  /** The last restore point before this moment that is known to have keys, or that a flush follows. */
+  readonly earlierMs?: number;
   /** Notes in the location that a loss is restored, if the target is the deployment that is backed up there. */
   readonly settle?: (loss: Loss, target: DatasetIdentity) => Promise<void>;
   /** Says which of the wanted slots were not archived up to this moment. `isAcceptable`: it is the latest that there is of them. */

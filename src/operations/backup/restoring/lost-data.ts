@@ -7,12 +7,12 @@ import { slotMask, type Contents, type Dataset } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
 
-/** @throws RestoreError if the restore would bring nothing while the location has lost data */
+/** @throws RestoreError if the restore would bring nothing while the location has lost or flushed data */
 export function checkLosses(
-  { untilMs, slots }: RestoreRequest,
+  { untilMs, slots, pattern }: RestoreRequest,
   observer: RestoreObserver,
   dataset: Dataset,
-  { keys }: Contents,
+  { keys, expiredKeys, functions }: Contents,
 ): void {
   const timeMs = dataset.timeMs ?? Infinity;
   const all = lossesIn(dataset, slots);
@@ -23,7 +23,15 @@ export function checkLosses(
     throw new RestoreError(
       'SOURCE',
       `the restore point ${formatMoment(timeMs)} has no keys to restore, but the location has the backup of ` +
-        `${describeLost(last)}, whose history has ended. To restore that, use ${optionsFor(last)}.`,
+        `${describeLost(last)}, whose history has ended. To try that, use ${optionsFor(last)}.`,
+    );
+  const isEmpty = keys + expiredKeys + functions.size === 0;
+  if (isEmpty && pattern !== null) observer.onWarning('No key of this restore point matches the pattern.');
+  else if (isEmpty && untilMs === null && slots === undefined && dataset.earlierMs !== undefined)
+    throw new RestoreError(
+      'SOURCE',
+      `the latest restore point has no keys. To restore earlier ones, use --until ${formatMoment(dataset.earlierMs)}. ` +
+        `To restore it anyway, use --until ${formatMoment(timeMs)}.`,
     );
   // The servers of a stock source show no history after each restart, so only the last of those is named.
   const open = earlier.filter((loss) => !loss.isSettled && (loss.relation !== 'unknown' || loss === last));

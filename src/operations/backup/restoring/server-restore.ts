@@ -145,6 +145,7 @@ export class ServerRestore {
               await this.begin(opened, guard, dataset, text, checked.contents);
               await this.write(opened, dataset, checked, { text, stays });
             }
+            if (isWithheld(opened)) await startBranch(opened, guard.branch, dataset);
             await guard.end(opened);
             await opened.expectNoFailover();
             if (!stays) await this.access?.writeOwnLogin(opened.all[0]);
@@ -270,7 +271,7 @@ export class ServerRestore {
     );
     try {
       await guard.begin(masters, replaces ? null : (served) => this.expectEmpty(served));
-      await startBranch(masters, guard.branch, dataset);
+      if (!isWithheld(masters)) await startBranch(masters, guard.branch, dataset);
       await this.prepare(masters, marker, contents);
     } catch (error) {
       if (!this.hasWritten && error instanceof RestoreError && error.code !== 'UNAVAILABLE')
@@ -373,6 +374,11 @@ async function startBranch(masters: Masters, branch: string | undefined, { label
     const reply = await link.ask(['DATASET', 'RESTORE', branch, ...origin]);
     if (reply.type === 'error') throw link.refusal(reply.text, 'the new branch');
   });
+}
+
+/** A branch ends the wait of a group for its data. So it comes last there, and a restore that is given up leaves the group waiting. */
+function isWithheld({ all }: Masters): boolean {
+  return all.some(({ info }) => info.get('dataset_withheld') === '1');
 }
 
 function isFault(error: unknown): error is RestoreError | BackupError {

@@ -166,6 +166,17 @@ describe('a cluster that has lost a part of its data', () => {
   });
 });
 
+it('a restore of the empty backup after a flush needs --until, and names the one before', async () => {
+  await backUp(null);
+  world.call('master', 'FLUSHALL');
+  await backUp(null);
+  const [full, empty] = (await readCatalog(place)).manifests.map(({ atMs }) => atMs);
+  await expect(backups.restore(server)).rejects.toThrow(
+    `earlier ones, use --until ${new Date(full).toISOString()}`,
+  );
+  expect((await backups.restore(server, { untilMs: empty })).contents.keys).toBe(0);
+});
+
 describe('a restore of some keys', () => {
   it('leaves the marker of an interrupted restore of other keys', async () => {
     await backUp();
