@@ -14,7 +14,7 @@ test.each(SEEDS)('no write is lost without consent, with seed %i', { timeout: 12
 test.each([
   /^lose/,
   /^clone .*: done/,
-  /^backup .* is a clone/,
+  /^backup .* another deployment/,
   /^restore .* Add --replace/,
   /^restore .*--replace .*: done/,
   /^restore .*: interrupted/,
