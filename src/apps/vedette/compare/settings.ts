@@ -25,7 +25,7 @@ export type Fault = (typeof FAULTS)[number];
 export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   kill: 'the master is killed, and started again after the failover',
   pause: 'the master is frozen, and resumed after the failover',
-  restart: 'the master is killed, and restarts immediately from its files',
+  restart: 'the master is killed, and restarts immediately',
   'partition-master': 'the master and half of the clients are cut off from the rest',
   'partition-client': 'half of the clients cannot reach the master',
   'split-brain': 'the master is cut off from the members, not from clients',
@@ -33,7 +33,7 @@ export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   flap: 'the master is cut off repeatedly, for less than the timeout',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed together',
-  power: 'all servers lose power, and restart with what they had synced',
+  power: 'all servers lose power, and with it their unsynced writes',
   manual: 'an operator requests a failover',
 };
 

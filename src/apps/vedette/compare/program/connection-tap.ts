@@ -30,7 +30,7 @@ export interface Endpoint {
 /** A command, or a whole transaction. */
 interface Request extends CommandFact {
   readonly command: string;
-  /** The frames, unless it does no harm to run them twice. */
+  /** What a repetition of it would have in common with it; empty if it does no harm to run it twice. */
   readonly unrepeatable: readonly Buffer[];
 }
 
@@ -152,9 +152,13 @@ export class ConnectionTap implements Tap {
     const name = toLowerAscii(args[0]);
     const fact = this.facts.of(args);
     const command = nameOf(args, (script) => this.traffic.source.digestOf(script));
+    // A client may repeat an EVALSHA as an EVAL.
+    const bytes = /^eval(sha)?$/.test(name)
+      ? Buffer.from([command, ...argumentsOf(frame).slice(2)].join('\0'), 'latin1')
+      : frame;
     const request = {
       command,
-      unrepeatable: fact.kind === 'write' && !isIdempotent(args) ? [frame] : [],
+      unrepeatable: fact.kind === 'write' && !isIdempotent(args) ? [bytes] : [],
       ...fact,
     };
     if (name === 'select') this.database = Number(args[1]) || 0;

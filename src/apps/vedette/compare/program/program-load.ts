@@ -119,7 +119,7 @@ class ProgramLoad implements Load {
     const { traffic } = this;
     const { platform, subject } = this.context;
     const running = this.running!;
-    const hasExitedEarly = running.hasExited;
+    const { hasExited: hasExitedEarly, output: earlierOutput } = running;
     for (const tap of this.taps) tap.failUnanswered(platform.clock.monotonicMs() - OVERDUE_MS);
     traffic.stop();
     await running.stop();
@@ -132,7 +132,8 @@ class ProgramLoad implements Load {
       libraries: [...traffic.libraries.values()],
       errorReplies: Object.fromEntries(traffic.errorReplies),
       uncheckedWrites: sum(Object.values(checked.unchecked)),
-      output,
+      // The words of a shell about the signal explain nothing.
+      output: exitStatus ? output : earlierOutput,
     };
     const usesProxy = this.operations.some((each) => writtenTo(each) === PROXY);
     return { ...checked, endMs: endMs!, program: { result, lookUps: traffic.lookUps, usesProxy } };

@@ -59,7 +59,9 @@ export function tableOf(columns: readonly ColumnResults[]): Table {
     ...PHASES.map((phase) => spread(PHASE_LABELS[phase], (trial) => firstOf(trial, phase))),
     total('acknowledged writes', ({ writes }) => writes.acknowledged),
     total('… lost', ({ writes }) => writes.lost),
-    total('… by the old master', ({ writes }) => writes.onOldMaster),
+    total('… by the old master', ({ writes, evidence }) =>
+      Math.max(writes.onOldMaster, evidence.lost['former-master'] ?? 0),
+    ),
     unlessZero('… not checked', uncheckedIn),
     total('ran twice', ({ writes }) => writes.twice ?? 0),
     hasProgram ? null : total('stale reads', ({ reads }) => reads.stale),

@@ -9,6 +9,7 @@ const FACTS = new CommandFacts([
   ['rpush', -3, ['write'], 1],
   ['flushall', -1, ['write'], 0],
   ['get', 2, ['readonly'], 1],
+  ['evalsha', -3, ['noscript'], 0],
   ['eval', -3, ['noscript'], 0],
   ['xgroup', -2, [], 0, 0, 0, [], [], [], [['xgroup|create', -5, ['write'], 2]]],
 ]);
@@ -26,7 +27,7 @@ function connection(shard: number | null = 0, chunkBytes = Infinity) {
     shardCount: 2,
     shardOf: (key) => Number(key.endsWith('1')),
     nowMs: () => 0,
-    digestOf: (bytes) => bytes.toString('hex'),
+    digestOf: (bytes) => Buffer.from(bytes).toString('hex'),
   });
   const tap = new ConnectionTap(traffic, FACTS, { shard, server: 'server' });
   const through = (pass: (bytes: Buffer) => Buffer) => (text: string) => {
@@ -100,6 +101,12 @@ test('equal writes have the same digest, unless they may run twice', () => {
   send(encoded('RPUSH a 1', 'RPUSH a 2', 'MULTI', 'SET b 1', 'RPUSH a 1', 'EXEC', 'SET a 1'));
   const [first, other, transaction, harmless] = traffic.writes.map(({ digest }) => digest);
   expect([other === first, transaction === first, harmless]).toEqual([false, true, null]);
+});
+
+test('a script has the same digest by its text and by its hash', () => {
+  const { send, traffic } = connection();
+  send(encoded('EVAL text 1 a', `EVALSHA ${Buffer.from('text').toString('hex')} 1 a`, 'EVAL text 1 b'));
+  expect(new Set(traffic.writes.map(({ digest }) => digest)).size).toBe(2);
 });
 
 test('a transaction is one write, with its marker behind EXEC', () => {
