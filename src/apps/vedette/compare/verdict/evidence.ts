@@ -43,19 +43,18 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
 }
 
 function timesOf(
-  { fault, faultMs, faulted, restoredMs, repairMs }: Observation,
+  { fault, faultMs, faulted, restoredMs }: Observation,
   operations: readonly Operation[],
   promotedMs: number | null,
 ): Pick<Evidence, 'serversMs' | 'clientMs'> {
   const backMs = promotedMs ?? restoredMs;
   if (backMs === null) return { serversMs: null, clientMs: null };
-  // After a power failure the masters accept writes before the whole topology is ready.
-  const fromMs = fault === 'power' ? repairMs : backMs;
-  const isResumed = (each: Operation): boolean =>
-    writtenTo(each) !== null &&
-    (promotedMs === null
-      ? each.endMs >= fromMs
-      : each.endMs >= faultMs && writtenTo(each) !== faulted.address);
+  const isResumed = (each: Operation): boolean => {
+    if (writtenTo(each) === null) return false;
+    if (promotedMs !== null) return each.endMs >= faultMs && writtenTo(each) !== faulted.address;
+    // After a power failure a master accepts writes before the whole topology is back.
+    return fault === 'power' ? each.dueMs > faultMs : each.endMs >= backMs;
+  };
   const resumedMs = operations.find(isResumed)?.endMs ?? Infinity;
   const refusal = operations.findLast(
     ({ outcome, endMs }) =>

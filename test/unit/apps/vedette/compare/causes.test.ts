@@ -164,6 +164,8 @@ test("the servers' time ends with the promotion, or with their last refusal", ()
   });
   const operations = writes((ms) => (ms < 2500 ? refusal(NEW, 'CLUSTERDOWN') : by(NEW)));
   expect(trialOf({ operations }).evidence).toMatchObject({ serversMs: 1491, clientMs: 10 });
+  const power = { ...NO_FAILOVER, fault: 'power', restoredMs: REPAIR_MS } as const;
+  expect(trialOf(power).evidence).toMatchObject({ serversMs: 501, clientMs: 0 });
 });
 
 test.each<[string, Partial<Observation>, object]>([
