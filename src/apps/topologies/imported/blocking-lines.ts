@@ -92,7 +92,8 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
     const line = lastLine(sources.server, name) ?? lastLine(sources.server, name.replace('replica', 'slave'));
     return line !== undefined && isBlocking(toLowerAscii(line.words[1] ?? '')) ? line : undefined;
   };
-  for (const [line, why] of signs.denials.map((denial) => deniedBy(sources, denial))) blame(line, why);
+  for (const [line, why] of signs.denials.map((denial) => deniedBy(sources, denial, signs.denials)))
+    blame(line, why);
   for (const command of sentinels === null ? [] : SENTINEL_COMMANDS[symptom]) {
     const isTold = sources.sentinel.some(
       ({ words }) => words[1] === 'rename-command' && toLowerAscii(words[3] ?? '') === command,
@@ -133,7 +134,8 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
 /** Only the logins of replicas and sentinels count, because those of an application stop no topology. */
 function deniedBy(
   { server, sentinel }: Sources,
-  { role, username, reason, object }: Denial,
+  { role, username, reason }: Denial,
+  all: readonly Denial[],
 ): [line: SourceLine | undefined, why: string] {
   const logins =
     role === 'server'
@@ -146,8 +148,13 @@ function deniedBy(
   const lines = role === 'server' ? server : sentinel;
   const user = lines.findLast(({ words }) => words[0] === 'user' && words[1] === username);
   if (reason !== 'auth') {
-    const permission = reason === 'command' ? `+${object}` : `the ${reason} ${object}`;
-    return [used.length === 0 ? undefined : user, `the user ${asWord(username)} lacks ${permission}`];
+    const permissions = all
+      .filter((each) => each.username === username && each.reason !== 'auth')
+      .map((each) => (each.reason === 'command' ? `+${each.object}` : `the ${each.reason} ${each.object}`));
+    return [
+      used.length === 0 ? undefined : user,
+      `the user ${asWord(username)} lacks ${[...new Set(permissions)].sort().join(', ')}`,
+    ];
   }
   const right = lastLine(lines, 'requirepass')?.words[1];
   const isRight = (password: string): boolean => user?.words.includes(`>${password}`) ?? password === right;
@@ -160,7 +167,7 @@ function deniedBy(
 /** Servers quote the line of their own file at which they have stopped. */
 function refusedLine({ server, sentinel }: Sources, message: string): SourceLine | undefined {
   const [, name, second] =
-    />>> '([^\s']+) ?([^\s']*)/.exec(message) ?? /(user) declaration '([^']+)'/.exec(message) ?? [];
+    />>> '([^\s']+) ?([^\s']*)/.exec(message) ?? /(user) (?:declaration|named) '([^']+)'/.exec(message) ?? [];
   if (name === undefined) return undefined;
   const lines = message.startsWith('sentinel') ? sentinel : server;
   return lastLine(lines, name, toLowerAscii(second)) ?? lastLine(lines, name);

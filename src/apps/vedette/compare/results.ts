@@ -137,6 +137,10 @@ export interface Evidence {
   readonly hasNoMaster: boolean;
   /** Null if the client followed the failover while the fault lasted, or resumed all its writes without one. */
   readonly stuck: Stuck | null;
+  /** Only of a program: its usual time from one write to the next. */
+  readonly intervalMs?: number;
+  /** Only of a program: the kinds of writes that it sent before the fault, and never after it. */
+  readonly notRepeated?: readonly string[];
   /** The lost writes by the way in which they were lost. */
   readonly lost: Readonly<Partial<Record<Loss, number>>>;
   /** The acknowledged writes that could not be checked, by the reason. */

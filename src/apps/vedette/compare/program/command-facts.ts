@@ -23,6 +23,7 @@ const UNCHANGED_AT_ZERO =
 const IDEMPOTENT =
   /^(del|flush(all|db)|geoadd|getex|hdel|hm?set(nx)?|lset|m?set(nx)?|p?expire(at)?|persist|pfadd|p?setex|sadd|setbit|setrange|srem|unlink|xack|xdel|xgroup|zadd|zrem(rangeby(score|lex))?)$/;
 const EMPTY_REPLIES = ['$-1\r\n', '*-1\r\n', '_\r\n', '*0\r\n'];
+const PREFIX_PARTS = 3;
 const NAME_LENGTH = 32;
 const SHOWN_DIGEST_LENGTH = 8;
 
@@ -66,6 +67,13 @@ export function nameOf(args: readonly string[], digestOf: (script: string) => st
   if (name === 'EVALSHA' || name === 'FCALL')
     return `${name.replace('SHA', '')} ${(args[1] ?? '').slice(0, name === 'FCALL' ? NAME_LENGTH : SHOWN_DIGEST_LENGTH)}`;
   return name === 'EVAL' ? `${name} ${digestOf(args[1] ?? '').slice(0, SHOWN_DIGEST_LENGTH)}` : name;
+}
+
+/** `app:orders` of `app:orders:17:items`; empty for a key that begins with an id, and without a key. */
+export function prefixOf(key: string | null): string {
+  const parts = (key ?? '').slice(0, 2 * NAME_LENGTH).split(':', PREFIX_PARTS);
+  const id = parts.findIndex((part) => /[^a-z_{}.-]/i.test(part));
+  return parts.slice(0, id === -1 ? undefined : id).join(':');
 }
 
 /** Whether the reply to a write shows that it has changed nothing, so that there is nothing to lose. */

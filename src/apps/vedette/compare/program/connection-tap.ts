@@ -13,6 +13,7 @@ import {
   hasChangedNothing,
   isIdempotent,
   nameOf,
+  prefixOf,
   type CommandFact,
   type CommandFacts,
 } from './command-facts.js';
@@ -220,9 +221,17 @@ export class ConnectionTap implements Tap {
     this.finish(pending, { kind: 'acknowledged', server, isStale: false });
   }
 
-  private finish({ request: { kind, command }, write, shard, sentMs }: Pending, outcome: Outcome): void {
+  private finish({ request: { kind, command, key }, write, shard, sentMs }: Pending, outcome: Outcome): void {
     if (kind !== null)
-      this.traffic.finish({ kind, number: write?.number ?? 0, shard, command, dueMs: sentMs, outcome });
+      this.traffic.finish({
+        kind,
+        number: write?.number ?? 0,
+        shard,
+        command,
+        keyPrefix: prefixOf(key),
+        dueMs: sentMs,
+        outcome,
+      });
   }
 }
 

@@ -52,9 +52,9 @@ export function tableOf(columns: readonly ColumnResults[]): Table {
   const rows = [
     spread('writes unavailable', ({ windowMs }) => windowMs),
     hasProgram ? null : row('… expected', describeBudget),
-    spread("… the servers' time", ({ evidence }) => evidence.serversMs),
-    spread("… the client's time", ({ evidence }) => evidence.clientMs),
     spread('… on other shards', ({ otherKeysWindowMs }) => otherKeysWindowMs),
+    spread("the servers' time", ({ evidence }) => evidence.serversMs),
+    spread("the client's time", ({ evidence }) => evidence.clientMs),
     unlessZero('never recovered', ({ windowMs }) => Number(windowMs === null)),
     ...PHASES.map((phase) => spread(PHASE_LABELS[phase], (trial) => firstOf(trial, phase))),
     total('acknowledged writes', ({ writes }) => writes.acknowledged),

@@ -13,6 +13,8 @@ export interface Operation {
   readonly shard: number | null;
   /** Only of the user's program: the name of the command in upper case, with the digest of a script. */
   readonly command?: string;
+  /** Only of the user's program: the start of its key, up to the first part that has a digit. */
+  readonly keyPrefix?: string;
   /** Index of the client. */
   readonly client: number;
   /** The scheduled time, even if the client could not send the operation then. */
@@ -78,18 +80,42 @@ export function strandedAt(
 
 const REGULAR_PARTS = 3;
 const REGULAR_PART_MS = 330;
+/** More prefixes than this are names of users or sessions, and tell no parts of a program apart. */
+const MAX_KEY_PREFIXES = 12;
+
+/** The kinds of work that an operation belongs to: `HSET`, and `HSET app:payments`. */
+export function activitiesOf({ command, keyPrefix }: Operation): string[] {
+  if (command === undefined) return [];
+  return keyPrefix ? [command, `${command} ${keyPrefix}`] : [command];
+}
+
+/** The activities among a program's acknowledged writes before the fault, each with the times of these writes. */
+export function writesBefore(operations: readonly Operation[], faultMs: number): Map<string, number[]> {
+  const writes = operations.filter((each) => writtenTo(each) !== null && each.endMs <= faultMs);
+  const prefixes = new Map<string | undefined, Set<string | undefined>>();
+  for (const { command, keyPrefix } of writes)
+    prefixes.set(command, (prefixes.get(command) ?? new Set<string | undefined>()).add(keyPrefix));
+  const times = new Map<string, number[]>();
+  for (const write of writes) {
+    const count = prefixes.get(write.command)!.size > MAX_KEY_PREFIXES ? 1 : Infinity;
+    for (const activity of activitiesOf(write).slice(0, count)) {
+      if (!times.has(activity)) times.set(activity, []);
+      times.get(activity)!.push(write.endMs);
+    }
+  }
+  return times;
+}
 
 /**
- * The writes that a program has sent all through the last second before the fault. Each is expected again, because a consumer that
- * keeps polling would otherwise hide a producer that has died.
+ * The activities that a program has kept up all through the last second before the fault. Each is expected again, because a consumer
+ * that keeps polling would otherwise hide a producer that has died.
  */
 export function regularWrites(operations: readonly Operation[], faultMs: number): string[] {
-  const parts = new Map<string, Set<number>>();
-  for (const operation of operations) {
-    const { command, endMs } = operation;
-    const part = Math.floor((faultMs - endMs) / REGULAR_PART_MS);
-    if (command === undefined || writtenTo(operation) === null || part < 0 || part >= REGULAR_PARTS) continue;
-    parts.set(command, (parts.get(command) ?? new Set<number>()).add(part));
-  }
-  return [...parts].filter(([, seen]) => seen.size === REGULAR_PARTS).map(([command]) => command);
+  const isRegular = (times: readonly number[]): boolean => {
+    const parts = times.map((ms) => Math.floor((faultMs - ms) / REGULAR_PART_MS));
+    return new Set(parts.filter((part) => part < REGULAR_PARTS)).size === REGULAR_PARTS;
+  };
+  return [...writesBefore(operations, faultMs)]
+    .filter(([, times]) => isRegular(times))
+    .map(([activity]) => activity);
 }

@@ -18,7 +18,7 @@ import { hasUnsyncedWrites } from './configuration.js';
 import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContext } from './faults.js';
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
-import { regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
+import { activitiesOf, regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
 import { serverName, startSubject } from './subject.js';
 import { runUserCheck } from './user-check.js';
 
@@ -200,11 +200,12 @@ class RunningTrial {
     let hasWritten = false;
     const newOperations = this.follow(0);
     await this.until(load.holdMs, () => {
-      for (const { kind, command, endMs, outcome } of newOperations()) {
+      for (const operation of newOperations()) {
+        const { kind, endMs, outcome } = operation;
         if (outcome.kind !== 'acknowledged' || outcome.server === faulted.address || endMs < failoverMs)
           continue;
         if (kind === 'write') hasWritten = true;
-        moved.add(command);
+        for (const activity of activitiesOf(operation)) moved.add(activity);
       }
       const hasMoved = hasWritten && this.regular.every((command) => moved.has(command));
       return (
@@ -232,9 +233,9 @@ class RunningTrial {
       const missing = new Set<string | undefined>(failoverMs === null ? this.regular : []);
       const newOperations = this.follow(load.operations.length);
       await this.until(load.holdMs, () => {
-        for (const { client, command } of newOperations().filter((each) => writtenTo(each) !== null)) {
-          writers.add(client);
-          missing.delete(command);
+        for (const write of newOperations().filter((each) => writtenTo(each) !== null)) {
+          writers.add(write.client);
+          for (const activity of activitiesOf(write)) missing.delete(activity);
         }
         return load.hasEnded || (writers.size >= load.clientCount && missing.size === 0);
       });

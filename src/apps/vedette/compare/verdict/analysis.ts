@@ -5,7 +5,7 @@ import type { LatencyPoint, PhaseMark, Throughput, TrialResult } from '../result
 import { needsFailover } from '../settings.js';
 import { rounded } from '../statistics.js';
 import type { Observation } from '../trial/observation.js';
-import { PROXY, regularWrites, writtenTo, type Operation } from '../trial/operations.js';
+import { activitiesOf, PROXY, regularWrites, writtenTo, type Operation } from '../trial/operations.js';
 import { evidenceOf } from './evidence.js';
 import { phasesOf, promotionsIn } from './phases.js';
 
@@ -137,7 +137,7 @@ function programPauseMs(
   if (!hasRecovered) return null;
   const times = [...acknowledged.map((write) => write.endMs), endMs].sort((a, b) => a - b);
   const timesOf = (command: string): number[] =>
-    acknowledged.filter((write) => write.command === command).map((write) => write.endMs);
+    acknowledged.filter((write) => activitiesOf(write).includes(command)).map((write) => write.endMs);
   return maxOf(
     [times, ...regularWrites(acknowledged, faultMs).map(timesOf)].map((each) => longestGapMs(each, faultMs)),
   );

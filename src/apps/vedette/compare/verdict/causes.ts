@@ -35,6 +35,8 @@ export interface Finding {
   readonly output?: string;
 }
 
+const RARE_WRITES_MS = 1000;
+
 const LOSSES: Readonly<Record<Loss, string>> = {
   'former-master': 'that the former master had acknowledged after the promotion',
   unreplicated: 'that the master had acknowledged before any promotion, and that the new master never got',
@@ -176,16 +178,22 @@ export function describeUnchecked(trial: TrialResult): string {
   return `${counted(uncheckedIn(trial), 'write')} could not be checked${because}.`;
 }
 
-function slownessOf(
-  { windowMs, evidence: { serversMs, clientMs } }: TrialResult,
-  { maxPause = Infinity }: Limits,
-): Finding[] {
-  if (windowMs === null || windowMs <= maxPause) return [];
-  const pause = `No write was acknowledged for ${formatSeconds(windowMs)}; the limit is ${formatSeconds(maxPause)}.`;
+/** The part of a pause that a program which writes rarely, or waits in blocking commands, has without any fault. */
+export function ownPauseMs({ evidence: { intervalMs = 0 } }: TrialResult): number {
+  return intervalMs > RARE_WRITES_MS ? intervalMs : 0;
+}
+
+function slownessOf(trial: TrialResult, { maxPause = Infinity }: Limits): Finding[] {
+  const { serversMs } = trial.evidence;
+  const ownMs = ownPauseMs(trial);
+  const pauseMs = (trial.windowMs ?? 0) - ownMs;
+  if (pauseMs <= maxPause) return [];
+  const beyond = ownMs === 0 ? '' : " beyond the program's own interval";
+  const pause = `No write was acknowledged for ${formatSeconds(pauseMs)}${beyond}; the limit is ${formatSeconds(maxPause)}.`;
   if (serversMs === null)
     return [{ cause: 'slow-servers', evidence: `${pause} No failover ended that pause.` }];
-  // The longest pause can also lie after the first write, or include the client's own interval.
-  const ownMs = Math.max(clientMs ?? 0, windowMs - serversMs);
-  const evidence = `${pause} The servers took ${formatSeconds(serversMs)}, and the client another ${formatSeconds(ownMs)}.`;
-  return [{ cause: serversMs > maxPause || serversMs > ownMs ? 'slow-servers' : 'slow-client', evidence }];
+  const evidence = `${pause} The servers accepted writes again after ${formatSeconds(serversMs)}.`;
+  return [
+    { cause: serversMs > maxPause || 2 * serversMs > pauseMs ? 'slow-servers' : 'slow-client', evidence },
+  ];
 }

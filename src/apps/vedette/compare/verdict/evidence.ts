@@ -4,10 +4,12 @@ import { needsFailover } from '../settings.js';
 import { rounded } from '../statistics.js';
 import type { Observation } from '../trial/observation.js';
 import {
+  activitiesOf,
   NO_REPLY,
   PROXY,
   regularWrites,
   strandedAt,
+  writesBefore,
   writtenTo,
   type Operation,
 } from '../trial/operations.js';
@@ -34,11 +36,34 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
       failoverMs === null || seen.failoverMs === null
         ? silentPartOf(seen, affected)
         : stuckOf(seen, affected, failoverMs),
+    ...(seen.program === undefined ? {} : habitsOf(seen, affected)),
     lost: lossesOf(seen, promotedMs),
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
     ...(repeats.command === undefined ? {} : { repeatedCommand: repeats.command }),
     blockingLines: seen.blockingLines,
+  };
+}
+
+/** What the trial shows of a program's own rhythm. */
+function habitsOf(
+  { faultMs }: Observation,
+  operations: readonly Operation[],
+): Pick<Evidence, 'intervalMs' | 'notRepeated'> {
+  const writes = operations.filter((each) => writtenTo(each) !== null);
+  const gapsMs = writes.slice(1).flatMap(({ endMs }, index) => {
+    const beforeMs = writes[index].endMs;
+    return beforeMs <= faultMs && endMs > faultMs ? [] : endMs - beforeMs;
+  });
+  const later = commandsOf(writes.filter(({ dueMs }) => dueMs > faultMs));
+  const missing =
+    later.size === 0
+      ? []
+      : [...writesBefore(writes, faultMs).keys()].filter((activity) => !later.has(activity));
+  return {
+    // The lower quartile, because a stall may be among a few gaps.
+    intervalMs: rounded(gapsMs.sort((a, b) => a - b)[gapsMs.length >> 2] ?? 0),
+    notRepeated: missing.filter((activity) => !missing.some((other) => other.startsWith(`${activity} `))),
   };
 }
 
@@ -109,7 +134,7 @@ function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs
     if (missing === undefined) return null;
     const staysBehind = operations.some(
       (each) =>
-        each.command === missing &&
+        activitiesOf(each).includes(missing) &&
         writtenTo(each) === faulted.address &&
         each.endMs >= lateMs &&
         each.endMs < repairMs,
@@ -169,7 +194,7 @@ function lossesOf(
 }
 
 function commandsOf(operations: readonly Operation[]): Set<string | undefined> {
-  return new Set(operations.map(({ command }) => command));
+  return new Set(operations.flatMap(activitiesOf));
 }
 
 function errorOf({ outcome }: Operation): string | null {

@@ -62,7 +62,10 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
       return ['discovery', ...proxy];
     case 'former-master':
       if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
-      return [...(fault === 'manual' ? guards : []), ...durable];
+      if (fault === 'manual' || fault === 'split-brain')
+        return [...(fault === 'manual' ? guards : []), ...durable];
+      // The former master was away, and the client went back to it.
+      return ['discovery', ...durable];
     case 'unreplicated':
       return [
         ...(fault === 'manual' ? guards : []),

@@ -1,10 +1,11 @@
 /** The scorecard: a verdict for each fault and topology, and the causes of all failures with their remedies. Pure. */
 import { maxOf } from '../../../../base/platform/arrays.js';
+import { listed } from '../../../../operations/monitoring/format.js';
 import { counted } from '../../wrap.js';
 import { formatSeconds, nameOfColumn, spreadOf, totalOf, triedOf, uncheckedIn } from '../figures.js';
 import type { ColumnResults, CompareResults, TrialResult } from '../results.js';
 import { needsFailover, type Fault, type Limits } from '../settings.js';
-import { CAUSES, describeUnchecked, findingsOf, type Cause, type Finding } from './causes.js';
+import { CAUSES, describeUnchecked, findingsOf, ownPauseMs, type Cause, type Finding } from './causes.js';
 import { remediesOf } from './remedies.js';
 
 /** Enough for an election and a client's timeout. A cluster may need twice its failure timeout to agree on a failure. */
@@ -116,7 +117,20 @@ function notesOf(column: ColumnResults, findings: readonly Finding[]): string[] 
   const isNeedless = ({ promotions }: TrialResult): boolean =>
     promotions > 0 && !needsFailover(fault) && fault !== 'restart' && fault !== 'power';
   const needless = trials.filter(isNeedless).length;
+  const ownMs = maxOf(trials.map(ownPauseMs), 0);
+  const notRepeated =
+    findings.length > 0 ? [] : [...new Set(trials.flatMap(({ evidence }) => evidence.notRepeated ?? []))];
   return [
+    ...(ownMs === 0
+      ? []
+      : [
+          `The program writes only about every ${Math.round(ownMs / 1000)} s. That part of a pause does not count for the limit.`,
+        ]),
+    ...(notRepeated.length === 0
+      ? []
+      : [
+          `These writes were seen only before the fault, so the trial does not show that they survive it: ${listed(notRepeated)}.`,
+        ]),
     ...(unchecked === undefined ? [] : [describeUnchecked(unchecked)]),
     ...(maybeRepeated === 0
       ? []

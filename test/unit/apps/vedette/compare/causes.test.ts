@@ -157,6 +157,30 @@ test('the writes that a stuck program loses on the returned master belong to tha
   expect(findings[1].evidence).toMatch(/2 writes were lost that the former master had acknowledged/);
 });
 
+test('a writer that dies is found beside another one with the same command', () => {
+  const to = (keyPrefix: string, all: Operation[]) => all.map((write) => ({ ...write, keyPrefix }));
+  const [finding] = judge({
+    operations: [
+      ...to('heartbeat', followed),
+      ...to(
+        'payments',
+        writes(() => null),
+      ),
+    ],
+  });
+  expect(finding).toMatchObject({ cause: 'stuck', evidence: expect.stringContaining('INCR payments') });
+});
+
+test('a write that was not sent again after the fault is named', () => {
+  const once = { ...followed[0], command: 'SET', keyPrefix: 'audit' };
+  expect(trialOf({ operations: [once, ...followed] }).evidence.notRepeated).toEqual(['SET audit']);
+});
+
+test("a program's own interval is no pause", () => {
+  const operations = followed.filter(({ dueMs }) => [500, 2200, 3900].includes(dueMs));
+  expect(judge({ operations }, { maxPause: 1000 })).toEqual([]);
+});
+
 test("the servers' time ends with the promotion, or with their last refusal", () => {
   expect(trialOf({ operations: releasedByRepair }).evidence).toMatchObject({
     serversMs: 1080,

@@ -109,6 +109,13 @@ test('a script has the same digest by its text and by its hash', () => {
   expect(new Set(traffic.writes.map(({ digest }) => digest)).size).toBe(2);
 });
 
+test('an operation has the start of its key without ids', () => {
+  const { send, reply, traffic } = connection();
+  send(encoded('GET app:orders:17:items', 'GET 9f3a', 'GET payments'));
+  reply('$-1\r\n'.repeat(3));
+  expect(traffic.operations.map(({ keyPrefix }) => keyPrefix)).toEqual(['app:orders', '', 'payments']);
+});
+
 test('a transaction is one write, with its marker behind EXEC', () => {
   const { send, reply, outcomes } = connection();
   const commands = ['MULTI', 'SET a 1', 'DISCARD', 'MULTI', 'GET a', 'SET a 1', 'SET b 1', 'EXEC'];
