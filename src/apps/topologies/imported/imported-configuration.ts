@@ -44,6 +44,8 @@ export interface ImportedConfiguration {
   readonly nodeTimeoutMs: number | null;
   readonly access: Access;
   readonly sources: Sources;
+  /** All files that were read, also included ones. */
+  readonly paths: readonly string[];
   /** The same for files with the same settings. */
   readonly digest: string;
   /** Sentences about all that differs from the files. They have no values, which may be secret. */
@@ -58,7 +60,7 @@ const MASTER_DEFAULTS = {
 };
 const NODE_TIMEOUT = 'cluster-node-timeout';
 const CONTROL_PASSWORD_LENGTH = 32;
-const NO_FILE: SourceFile = { lines: [], missing: [] };
+const NO_FILE: SourceFile = { lines: [], paths: [], missing: [] };
 
 /** Null if no file is given. @throws LabError BAD_CONFIGURATION */
 export function importConfiguration(
@@ -106,6 +108,7 @@ export function importConfiguration(
       server: serverFile.lines,
       sentinel: sentinelFile.lines.filter((line) => !isMonitor(line) || line.words[2] === monitor?.name),
     },
+    paths: [...serverFile.paths, ...sentinelFile.paths],
     digest: hash.sha256Hex(JSON.stringify([server.kept, sentinel.kept, master])),
     notes: [
       ...notesOn(config, serverFile, server),

@@ -17,6 +17,8 @@ export interface SourceLine {
 
 export interface SourceFile {
   readonly lines: readonly SourceLine[];
+  /** Its own path, and those of the files that it has led to. */
+  readonly paths: readonly string[];
   /** The files that it names and that this machine lacks. */
   readonly missing: readonly string[];
 }
@@ -28,7 +30,9 @@ export interface SourceFile {
 export function readSourceFile(disk: Disk, path: string): SourceFile {
   const lines: SourceLine[] = [];
   const missing: string[] = [];
+  const paths: string[] = [];
   const read = (file: string, openFiles: readonly string[], isAclFile: boolean): void => {
+    paths.push(file);
     for (const line of linesIn(disk, file, isAclFile)) {
       const [name, value = ''] = line.words;
       if (isAclFile && name !== 'user') throw badLine(line, 'a line of an ACL file must begin with user');
@@ -44,7 +48,7 @@ export function readSourceFile(disk: Disk, path: string): SourceFile {
     }
   };
   read(path, [disk.absolutePath(path)], false);
-  return { lines, missing };
+  return { lines, paths, missing };
 }
 
 export function badLine({ place }: SourceLine, reason: string): LabError {

@@ -76,7 +76,6 @@ export function addCompareCommand(
         LIMITS.flatMap((name) => (flags[name] === undefined ? [] : [[name, flags[name]]])),
       ),
       commandLine: commandLineOf(['vedette', ...program.args]),
-      files: [flags.config, flags.sentinelConfig].filter((file) => file !== undefined),
     };
     if (flags.from !== undefined) return onStatus(redraw(platform, screen, flags.from, request));
     onStatus(await compare(platform, terminal, screen, await completeSettings(platform, flags), request));

@@ -28,8 +28,6 @@ export interface Request {
   readonly limits: Limits;
   /** Without passwords. */
   readonly commandLine: string;
-  /** The user's configuration files. */
-  readonly files: readonly string[];
 }
 
 /** @throws the error that ended the run early, after a report of the complete trials */
@@ -40,7 +38,8 @@ export async function compare(
   settings: CompareSettings,
   { outputs, ...described }: Request,
 ): Promise<number> {
-  requireWritable(platform, outputs, described.files);
+  const files = settings.engines[0].imported?.paths ?? [];
+  requireWritable(platform, outputs, files);
   const plan = await planOf(platform, settings);
   const planned = plan.filter(({ skipped }) => skipped === null);
   if (planned.length === 0) {
@@ -66,11 +65,13 @@ export async function compare(
   }).finally(() => progress.end());
   const { command, check } = run.results.settings;
   const hidden = { command: command && withoutSecrets(command), check: check && withoutSecrets(check) };
-  const results = { ...run.results, settings: { ...run.results.settings, ...described, ...hidden } };
+  const results = { ...run.results, settings: { ...run.results.settings, ...described, files, ...hidden } };
   const { endedBy } = run;
   const isEmpty = triedOf(results).length === 0;
   // A CI expects its files also when no topology has worked.
-  const status = isEmpty && endedBy !== null ? 1 : conclude(platform, screen, results, outputs);
+  const hasProblem = results.columns.some(({ problem }) => problem !== undefined);
+  const status =
+    isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, outputs);
   if (endedBy === null) return status;
   if (!(endedBy instanceof Interrupted)) throw endedBy;
   if (isEmpty) screen.error('Interrupted before the first trial was complete');

@@ -180,6 +180,8 @@ function lossesOf(
   const wayOf = (write: Operation): Loss => {
     if (fault === 'power' && write.endMs < repairMs) return 'power';
     if (write.shard !== faulted.shard) return 'unreplicated';
+    // Without a failover, a killed master has come back as the master.
+    if (promotedMs === null && (fault === 'kill' || fault === 'sentinel-kill')) return 'empty-restart';
     if (isEmptied && write.dueMs < (restoredMs ?? 0)) return 'empty-restart';
     const isFormer = [faulted.address, PROXY].includes(writtenTo(write)!);
     if (isFormer && write.endMs > (promotedMs ?? Infinity)) return 'former-master';

@@ -218,6 +218,7 @@ test.each<[string, Partial<Observation>, object]>([
     },
     { 'empty-restart': 1 },
   ],
+  ['in a kill without a failover', { ...NO_FAILOVER, lostWrites: [0] }, { 'empty-restart': 1 }],
   ['just before a restart', { fault: 'restart', restoredMs: 1500, lostWrites: [99] }, { unreplicated: 1 }],
   [
     'in a power failure',

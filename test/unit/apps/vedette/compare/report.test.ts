@@ -168,6 +168,17 @@ describe('a report', () => {
   });
 });
 
+test('no report overwrites a file that the configuration includes', async () => {
+  const platform = new VirtualWorld({ seed: 1 }).createProcess('tool');
+  platform.disk.writeFileSync('redis.conf', Buffer.from('include more.conf'));
+  platform.disk.writeFileSync('more.conf', Buffer.from('maxmemory 1gb'));
+  const terminal = new ScriptedTerminal(false);
+  expect(
+    await runVedette(platform, terminal, ['compare', '--config', 'redis.conf', '--out', 'more.conf']),
+  ).toBe(1);
+  expect(terminal.errors).toContain('which this command reads');
+});
+
 describe('the charts', () => {
   test("show the wait of a stuck client as the client's time", () => {
     const { datasets } = chartsOf(reportOf(SERVICE).rows[1])[0].config.data;
