@@ -62,8 +62,8 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
       return ['discovery', ...proxy];
     case 'former-master':
       if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
-      if (fault === 'manual' || fault === 'split-brain')
-        return [...(fault === 'manual' ? guards : []), ...durable];
+      if (fault === 'split-brain') return durable;
+      if (fault === 'manual') return [...when(stuck !== null, 'discovery'), ...guards, ...durable];
       // The former master was away, and the client went back to it.
       return ['discovery', ...durable];
     case 'unreplicated':
