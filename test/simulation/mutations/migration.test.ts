@@ -168,6 +168,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     apply: () =>
       all(
         patch(Rollback, 'expectOwnSource', skipped),
+        patch(Losses, 'ofSource', () => () => Promise.resolve(null)),
         // Without its mark a fence belongs to any migration.
         patch(
           TargetState,
