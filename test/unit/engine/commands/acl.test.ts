@@ -367,11 +367,10 @@ describe('user lines of the configuration', () => {
     expect(server.server.acl.find('app')?.describe()).toBe(described);
   });
 
-  test('are written by CONFIG REWRITE', () => {
+  test('are written by CONFIG REWRITE, except an unchanged default user', () => {
     const users = server.server.config.rewriteLines().find(({ option }) => option === 'user');
     expect(users?.lines.map(({ text }) => text)).toEqual([
       expect.stringMatching(/^user alice on .* -flushall$/),
-      'user default on nopass sanitize-payload ~* &* +@all',
     ]);
   });
 });
