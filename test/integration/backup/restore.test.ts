@@ -15,6 +15,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { startProxy } from '../../../src/index.js';
 import type { Source } from '../../../src/operations/backup/restoring/dataset.js';
 import { plainFiles } from '../../../src/operations/backup/restoring/plain-file.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
@@ -314,6 +315,12 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       });
     expect((await into(file, '--server')).errors).toContain('Specify it with --cluster');
     expect(await into(file, '--cluster')).toMatchObject({ status: 0, errors: '' });
+    const proxy = await startProxy({ cluster: [nameOf(cluster.nodes[0])], masterPassword: 'secret' });
+    onTestFinished(() => proxy.stop());
+    const atProxy = ['restore', '--from', file, '--server', `127.0.0.1:${proxy.port}`, '--replace'];
+    expect((await vedette(atProxy, { VEDETTE_PASSWORD: 'secret' })).errors).toMatch(
+      /is a proxy in front of shards[^]*unchanged/,
+    );
     const other = await start();
     await sendAll(other, 'SELECT 3', 'SET a 1');
     expect((await into(await saved(other), '--cluster')).errors).toContain('keys in database 3');

@@ -57,6 +57,12 @@ export class Masters {
         const master: Master = { address, link, slot: masters.indexBySlot.indexOf(index), info, marks: [] };
         masters.all.push(master);
         for (const [name, value] of await link.info()) info.set(name, value);
+        // The restore's marks would reach only one shard, and its batches span slots.
+        if (info.has('proxied_masters'))
+          throw new RestoreError(
+            'REFUSED',
+            `${link.name} is a proxy in front of shards. Name the member without --server, or a node with --cluster`,
+          );
         // A group that waits for its data serves only a restore.
         if (info.get('dataset_withheld') === '1') await link.call('DATASET', 'ADMIT');
         if (info.has('restore_incomplete'))

@@ -29,6 +29,7 @@ export function joinInfo(texts: readonly string[]): string {
         fields?.set(name, [...(fields.get(name) ?? []), line.slice(colon + 1)]);
     }
   }
+  sections.get('# Cluster')?.set('proxied_masters', [String(texts.length)]);
   const render = ([heading, fields]: [string, Map<string, string[]>]): string =>
     [heading, ...[...fields.keys()].map((name) => `${name}:${valueOf(name, fields)}`), ''].join('\r\n');
   return [...sections].map(render).join('\r\n');
