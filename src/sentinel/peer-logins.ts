@@ -3,7 +3,9 @@
  * can name an address in a hello, and the servers' lists of clients prove no port.
  *
  * A Vedette sentinel answers a challenge with digests that cover its id and the address that it announces, so a relay gains nothing.
- * If sentinels need no password, its proof of the servers' password verifies it. Redis's sentinels answer no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
+ * If sentinels need no password, its proof of the servers' password verifies it.
+ *
+ * Redis's sentinels answer no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
  */
 import { DEFAULT_USER } from '../engine/server/acl/acl.js';
 import type { User } from '../engine/server/acl/user.js';
