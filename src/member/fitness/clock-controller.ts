@@ -67,10 +67,11 @@ export class ClockController {
       running.some(({ fitness }) => fitness?.clockCorrectionMs !== undefined)
     )
       return false;
-    // A member of 0.4.0 tells no clock. That of any other one follows its first report.
-    return servers
-      .filter((server) => server !== own && server.fitness?.links !== undefined)
-      .some(({ name }) => Math.abs(this.peers.clockOffsetMs(name) ?? Infinity) > CLOCK_DISPUTE_MS);
+    // A member's clock follows its first report, and may be known before it runs a server.
+    return shard.members.some((name) => {
+      const offsetMs = this.peers.clockOffsetMs(name) ?? (shard.serverOf(name) === undefined ? 0 : Infinity);
+      return name !== own.name && Math.abs(offsetMs) > CLOCK_DISPUTE_MS;
+    });
   }
 
   private decide(local: LocalView): number | null {
