@@ -1,5 +1,6 @@
 /** Servers outside the layout get neither into the cluster bus nor a password, in virtual time. */
 import { describe, expect, test } from 'vitest';
+import { infoFields } from '../../../src/client/info.js';
 import { readServer } from '../../../src/operations/backup/taking/server-state.js';
 import type { Servers } from '../../../src/operations/backup/taking/servers.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
@@ -91,8 +92,8 @@ describe('an external replica', () => {
     const { world } = withExternal();
     const ask = connect(world, 'a', 16379);
     ask('AUTH', PASSWORD);
-    const answer = (_: unknown, words: string[]) => Promise.resolve([ask(...words)]);
-    const { replicas } = await readServer({ call: answer } as unknown as Servers, { host: 'a', port: 16379 });
+    const info = (_: unknown, sections: string[]) => Promise.resolve(infoFields(ask('INFO', ...sections)));
+    const { replicas } = await readServer({ info } as unknown as Servers, { host: 'a', port: 16379 });
     expect(replicas.map(({ host }) => host).sort()).toEqual(['b', 'c']);
   });
 });

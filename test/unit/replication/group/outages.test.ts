@@ -217,7 +217,8 @@ describe('after all servers have stopped', () => {
     ['yields to the others', false, null],
     ['leads if the operator accepts the loss', true, 'acknowledged'],
   ])('a master whose log was edited %s', (_what, acceptsLoss, value) => {
-    const group = safeGroup(ALWAYS);
+    // With checksums it would not start.
+    const group = safeGroup([...ALWAYS, 'aof-checksum no']);
     group.call('a', 'FLUSHALL');
     for (const name of NAMES) group.kill(name);
     const { disk } = group.virtualWorld.host('a');

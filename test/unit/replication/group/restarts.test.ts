@@ -117,7 +117,7 @@ describe('a restarted replica keeps its id, and is', () => {
     [
       'recovering',
       'an edit of its log',
-      ALWAYS,
+      [...ALWAYS, 'aof-checksum no'],
       (group) => {
         group.kill('c');
         editLog(group, (text) => text.replace('acknowledged', 'ACKNOWLEDGED'));
