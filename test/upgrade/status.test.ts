@@ -7,33 +7,32 @@ import type { Status } from '../../src/operations/monitoring/model/status.js';
 import { Survey } from '../../src/operations/monitoring/reading/survey.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../src/apps/vedette/serve/member-target.js';
-import type { Report } from '../../src/member/model/report.js';
-import { decodeReport, encodeReport, type SentReport } from '../../src/member/peers/report-format.js';
+import { decodeReport, encodeReport } from '../../src/member/peers/report-format.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.mjs';
 import { THREE } from '../support/served-calls.js';
 import { MixedGroup } from './mixed-group.js';
 
-const CURRENT = { assess, Survey, targetOfMembers };
+const CURRENT = { assess, Survey, targetOfMembers, decodeReport, encodeReport };
 const RELEASED = {} as typeof CURRENT;
 for (const path of [
   'operations/monitoring/model/assess.js',
   'operations/monitoring/reading/survey.js',
   'apps/vedette/serve/member-target.js',
+  'member/peers/report-format.js',
 ])
   Object.assign(RELEASED, await import(pathToFileURL(join(await builtRelease(), 'dist', path)).href));
 
 async function statusesOf(group: MixedGroup): Promise<Status[]> {
   const world = group.current;
   const running = group.hosts.filter((host) => group.worldOf(host).isRunning(host));
-  // The last release keeps its reports in the format in which they are sent.
   const sent = running.map((host) => {
     const { report } = group.worldOf(host).machine(host).member!;
-    return group.worldOf(host) === world ? encodeReport(report) : (report as unknown as SentReport);
+    return (group.worldOf(host) === world ? CURRENT : RELEASED).encodeReport(report);
   });
   const statuses: Status[] = [];
   for (const tool of [CURRENT, RELEASED]) {
-    const reports = tool === CURRENT ? sent.map((each) => decodeReport(each)) : (sent as unknown as Report[]);
+    const reports = sent.map((each) => tool.decodeReport(each));
     const target = tool.targetOfMembers(reports[0].list, { password: PASSWORD }, () => reports);
     const survey = new tool.Survey(world.virtualWorld.createProcess(`status-${world.nowMs}`), target);
     statuses.push(tool.assess(await settled(world, survey.readAll()), ['vedette-cli']));
