@@ -5,7 +5,7 @@
  * With `appendfsync always` three members of etcd take part too, if it is installed.
  *
  *   npm run bench -- everyday [--stock valkey-server] [--etcd etcd] [--rate 2000] [--warm-up 60] [--seconds 5] [--rounds 4] [--keys 500000]
- *                             [--cases defaults,always,rewrite]
+ *                             [--cases everysec,always,rewrite]
  *
  * The sides take turns. Latency counts from the moment at which its request was due. For the last case the groups get `--keys` further
  * keys, and their masters rewrite the log without a break.
@@ -25,7 +25,7 @@ import { startHaproxy } from './support/proxies.mjs';
 const { cpuNs, engineOf, median, percentiles, platform, printTable, run, until, using, withPool } = harness;
 const options = harness.readOptions({
   ...{ stock: 'valkey-server', etcd: 'etcd', rate: 2000, 'warm-up': 60 },
-  ...{ seconds: 5, rounds: 4, keys: 500_000, cases: ['defaults', 'always', 'rewrite'] },
+  ...{ seconds: 5, rounds: 4, keys: 500_000, cases: ['everysec', 'always', 'rewrite'] },
 });
 const pathOf = (name) => fileURLToPath(new URL(`everyday/${name}`, import.meta.url));
 
@@ -108,9 +108,11 @@ async function measureAll(pool, group, topology, bare) {
   };
   const configure = (...words) =>
     Promise.all([administrator, ...topology.servers].map((each) => each.call('CONFIG', 'SET', ...words)));
-  await configure('auto-aof-rewrite-percentage', '0');
+  await configure('auto-aof-rewrite-percentage', '0', 'appendfsync', 'everysec');
   await Promise.all([ours, bare].map((side) => load(side, options['warm-up'])));
-  const rows = options.cases.includes('defaults') ? await compare('defaults', [stock, ours, bare]) : [];
+  const rows = options.cases.includes('everysec')
+    ? await compare('appendfsync everysec', [stock, ours, bare])
+    : [];
   if (options.cases.includes('always')) {
     await configure('appendfsync', 'always');
     const compareWith = (...others) => compare('appendfsync always', [stock, ours, ...others]);

@@ -4,7 +4,6 @@
  *
  *   unshare --net npm run bench -- serve [--trials 5] [--events server,member,sigterm,sentinel,freeze,cut,power] [--port 12500]
  */
-import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { median, megabytesOf, printTable, readOptions, sum, until, using } from './support/harness.mjs';
@@ -28,14 +27,10 @@ async function once(client, ...command) {
   return client.call(...command).finally(() => client.disconnect());
 }
 
-function start(members, number) {
-  members.start(number, THREE, '--config', `${members.directory}/further.conf`);
-}
-
 /** Starts these members. Resolves to the time until the first write, and its reply. */
 async function timeStart(members, numbers) {
   const startMs = performance.now();
-  for (const number of numbers) start(members, number);
+  for (const number of numbers) members.start(number, THREE);
   let count;
   await until(async () => (count = await once(clientAt(members, 2), 'INCR', 'counter')));
   const ms = performance.now() - startMs;
@@ -51,11 +46,11 @@ const EVENTS = {
   async member(members, { number }) {
     signalAll(members.pidsOf(number).reverse(), 'SIGKILL');
     await members.members.get(number).exit;
-    return () => start(members, number);
+    return () => members.start(number, THREE);
   },
   async sigterm(members, { number }) {
     await members.stop(number);
-    return () => start(members, number);
+    return () => members.start(number, THREE);
   },
   async sentinel(members, { number }) {
     await until(() =>
@@ -116,7 +111,7 @@ async function trial(members, event) {
 }
 
 async function form(members) {
-  for (const number of [1, 2]) start(members, number);
+  for (const number of [1, 2]) members.start(number, THREE);
   await until(
     async () => (await members.statusOf(1, '/live')) + (await members.statusOf(2, '/live')) === 400,
   );
@@ -134,18 +129,7 @@ async function powerFailure(members) {
   return { ms, wrong: Number(count !== before + 1) };
 }
 
-/** Restarts the members one by one with `appendfsync always`. */
-async function logEveryWrite(members) {
-  writeFileSync(`${members.directory}/further.conf`, 'appendfsync always\n');
-  for (const number of THREE) {
-    await members.stop(number);
-    start(members, number);
-    await members.untilReady(...THREE);
-  }
-}
-
 await using(NamespacedMembers.open(options.port, THREE), async (members) => {
-  writeFileSync(`${members.directory}/further.conf`, '');
   const rowOf = (event, results) => ({
     event,
     'median ms': Math.round(median(results, ({ ms }) => ms)),
@@ -159,7 +143,6 @@ await using(NamespacedMembers.open(options.port, THREE), async (members) => {
     `An idle member: ${megabytesOf(pids, 'Pss')} MB (PSS), ${megabytesOf(pids, 'Rss')} MB as the sum of RSS\n`,
   );
   for (const event of options.events) {
-    if (event === 'power') await logEveryWrite(members);
     const results = [];
     while (results.length < options.trials)
       results.push(await (event === 'power' ? powerFailure(members) : trial(members, event)));

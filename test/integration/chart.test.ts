@@ -508,7 +508,7 @@ describe('the chart', () => {
   });
 
   test('restarts the members, but not the proxies, for other directives', () => {
-    const [before, after] = [render({}), render({ config: 'appendfsync always' })];
+    const [before, after] = [render({}), render({ config: 'appendfsync everysec' })];
     expect(ofKind(after, 'StatefulSet')).not.toEqual(ofKind(before, 'StatefulSet'));
     expect(ofKind(after, 'Deployment')).toEqual(ofKind(before, 'Deployment'));
   });

@@ -70,6 +70,19 @@ test('the members of an upgraded group have one dataset id, from the first one o
   group.expectAllWrites();
 });
 
+test.each([
+  ['has not chosen', null, 'always'],
+  ['has chosen', 'everysec', 'everysec'],
+])('the fsync policy of an upgraded group that %s', (_, chosen, expected) => {
+  const group = new MixedGroup(THREE);
+  if (chosen !== null)
+    expect(group.ask(group.master, SERVER_PORT, 'CONFIG', 'SET', 'appendfsync', chosen)).toBe('OK');
+  for (const host of group.hosts) group.restart(host);
+  for (const host of group.hosts)
+    expect(group.ask(host, SERVER_PORT, 'CONFIG', 'GET', 'appendfsync')).toEqual(['appendfsync', expected]);
+  group.expectAllWrites();
+});
+
 test('a silent upgraded master is replaced quickly with the vote of the last release', () => {
   const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });
   for (const host of 'bca') group.restart(host);

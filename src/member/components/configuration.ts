@@ -53,6 +53,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     ...(bufferBytes === undefined ? [] : bufferLines(bufferBytes, config.hasOutputLimits === true)),
     'repl-diskless-sync-delay 0',
     'save ""',
+    'appendfsync always',
     'consistency-check-interval 86400',
     ...stallLines(settings),
     // Replicas that are slow, but not slow enough for a failover, must be able to confirm.

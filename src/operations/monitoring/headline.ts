@@ -9,6 +9,7 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 /** These findings are about the design of a deployment, which may be intended, and not about something that is broken. */
 const OF_DESIGN: readonly FindingCode[] = [
   ...(['no-persistence', 'small-backlog', 'even-voters', 'one-host', 'shared-machine'] as const),
+  'unsynced-writes',
   ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
 ];
 

@@ -1,7 +1,7 @@
 /** An excused loss of writes exempts only the operations around it. */
 import { expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
-import type { ServedPlan } from '../../simulator/plan/plan.js';
+import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
 import { run } from '../../simulator/run/run.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
@@ -10,8 +10,14 @@ import { patch, type Patch } from './patch.js';
 
 const MEMBERS = ['node-1', 'node-2', 'node-3'];
 
-function blackoutPlan(seed: string, atMs = 2500): ServedPlan {
-  const plan = servedScenario(seed, [at(atMs, 200, { kind: 'blackout', targets: MEMBERS, torn: false })]);
+function blackoutPlan(
+  seed: string,
+  atMs = 2500,
+  persistence: PlannedMembers['persistence'] = 'aof-everysec',
+): ServedPlan {
+  const plan = servedScenario(seed, [at(atMs, 200, { kind: 'blackout', targets: MEMBERS, torn: false })], {
+    persistence,
+  });
   return { ...plan, chaosMs: 8000, proxyClients: 1, proxyThinkMs: 100, subscribers: 'may be closed' };
 }
 
@@ -28,7 +34,13 @@ function falseReplies(isAffected: (number: number) => boolean): Patch[] {
   );
 }
 
-it('a power failure of all members loses writes with that excuse, and most operations are still checked', async () => {
+it('a power failure of all members has no excuse under the default fsync policy', async () => {
+  const { violations, coverage } = await run(blackoutPlan('blackout', 2200, 'aof-always'));
+  expect(violations).toEqual([]);
+  expect([...coverage.keys()].filter((name) => /excused|lost/.test(name))).toEqual([]);
+});
+
+it('with everysec a power failure of all members loses writes with that excuse, and most operations are still checked', async () => {
   // A power failure just after an fsync loses nothing.
   const outcomes = [await run(blackoutPlan('blackout', 2200)), await run(blackoutPlan('blackout', 2900))];
   const losses = outcomes

@@ -13,7 +13,8 @@ testMutations([
   {
     name: 'a recovering copy is taken for whole',
     apply: takeRecoveringForWhole,
-    plan: (seed) => namedScenario('two fail together, and one returns from a power failure', seed),
+    plan: (seed) =>
+      namedScenario('with everysec two fail together, and one returns from a power failure', seed),
     timings: 5,
     rules: ['durable-writes'],
   },

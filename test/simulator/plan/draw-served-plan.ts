@@ -29,7 +29,7 @@ export function drawServedPlan(seed: string, given: Partial<PlannedMembers> = {}
       random,
       SHAPES.flatMap(([shape, share]) => Array.from({ length: share }, () => shape)),
     ),
-    persistence: random.chance(0.3) ? 'aof-always' : 'aof-everysec',
+    persistence: random.chance(0.75) ? 'aof-always' : 'aof-everysec',
     downAfterMs: oneOf(random, [500, 500, 1000]),
     startSpreadMs: oneOf(random, [0, 300]),
     acceptsLoss: random.chance(0.5),

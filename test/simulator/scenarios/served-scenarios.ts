@@ -16,7 +16,7 @@ export function servedScenario(
 ): ServedPlan {
   const topology: PlannedMembers = {
     shape: 'three',
-    persistence: 'aof-everysec',
+    persistence: 'aof-always',
     downAfterMs: 500,
     startSpreadMs: 0,
     acceptsLoss: true,
@@ -60,6 +60,10 @@ const gone = (detail: FaultDetail, atMs = FIRST_MS): Fault => at(atMs, FOR_GOOD,
 const back = (detail: FaultDetail, atMs = FIRST_MS): Fault => at(atMs, RESTART_MS, detail);
 const serves = (...faults: Fault[]): ServedScenario => ({ faults, result: 'serves' });
 const waits = (...faults: Fault[]): ServedScenario => ({ faults, result: 'waits' });
+const withEverysec = (scenario: ServedScenario): ServedScenario => ({
+  ...scenario,
+  members: { persistence: 'aof-everysec' },
+});
 const withWitness = (scenario: ServedScenario): ServedScenario => ({
   ...scenario,
   members: { shape: 'witness' },
@@ -96,15 +100,21 @@ export const SERVED_SCENARIOS = {
   'all are killed, the replicas start': serves(gone(kill(M)), back(kill(A)), back(kill(B))),
   'all stop in order, two start': serves(gone(stop(M)), back(stop(A)), back(stop(B))),
   'all reboot, two start': serves(gone(reboot(M)), back(reboot(A)), back(reboot(B))),
-  'with appendfsync always all lose power, and the replicas return': {
-    ...serves(gone(losePower(M)), back(losePower(A)), back(losePower(B))),
-    members: { persistence: 'aof-always' },
-  },
-  'one is away, and the master loses power and returns': serves(gone(kill(A)), back(losePower(M), LATER_MS)),
-  'one is away, and both others lose power and return': serves(
-    gone(kill(A)),
-    back(losePower(M), LATER_MS),
-    back(losePower(B), LATER_MS),
+  'all lose power, and the replicas return': serves(
+    gone(losePower(M)),
+    back(losePower(A)),
+    back(losePower(B)),
+  ),
+  'all lose power, and the master and a replica return': serves(
+    back(losePower(M)),
+    back(losePower(A)),
+    gone(losePower(B)),
+  ),
+  'with everysec one is away, and the master loses power and returns': withEverysec(
+    serves(gone(kill(A)), back(losePower(M), LATER_MS)),
+  ),
+  'with everysec one is away, and both others lose power and return': withEverysec(
+    serves(gone(kill(A)), back(losePower(M), LATER_MS), back(losePower(B), LATER_MS)),
   ),
   'the master dies while names do not resolve': serves(
     gone({ kind: 'look-ups', names: null, delayMs: 1, fails: true }),
@@ -112,12 +122,16 @@ export const SERVED_SCENARIOS = {
   ),
   'two fail together, and one returns from a power failure': {
     faults: twoFailTogether(FIRST_MS),
-    result: 'waits',
+    result: 'serves',
   },
-  'the same after that one has stopped in order before': {
+  'with everysec two fail together, and one returns from a power failure': withEverysec({
+    faults: twoFailTogether(FIRST_MS),
+    result: 'waits',
+  }),
+  'the same after that one has stopped in order before': withEverysec({
     faults: [back(stop(A)), ...twoFailTogether(LATER_MS - 1200)],
     result: 'waits',
-  },
+  }),
   'one is away, and a second has lost its disk': waits(gone(kill(A)), back(loseDisk(B), LATER_MS)),
   'beside a witness the master loses power': withWitness(serves(gone(losePower(M)))),
   'beside a witness the master is cut off with a client': withWitness(

@@ -81,7 +81,7 @@ export class MemberRoster {
       watchesMachines: topology.watchesMachines,
       clock: clocks.get(host),
       directives: [
-        ...(topology.persistence === 'aof-always' ? ['appendfsync always'] : []),
+        ...(topology.persistence === 'aof-always' ? [] : ['appendfsync everysec']),
         ...(topology.directives ?? []),
         ...eventLines(this.plan),
         ...integrityLines(this.plan),

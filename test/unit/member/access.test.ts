@@ -59,7 +59,7 @@ describe('a change by command', () => {
   test.each([[THREE], [{ members: ['a', 'b'], witnesses: ['c'] }], [{ members: ['a'] }]])(
     'outlives FLUSHALL, a power failure of all and a new disk in %j',
     (list) => {
-      const world = formed({ ...list, directives: [LEAKED, 'appendfsync always'] });
+      const world = formed({ ...list, directives: [LEAKED] });
       const hosts = [...world.machines.keys()];
       const commands = [
         APP,

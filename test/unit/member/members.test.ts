@@ -127,8 +127,9 @@ describe('a formed group', () => {
   test.each([
     ['stays away', THREE, ['b', 'c']],
     ['is replaced in the list', { members: ['b', 'c', 'd'] }, ['b', 'c', 'd']],
-  ])('names the way on if all have lost power, and the master %s', (_, options, hosts) => {
+  ])('names the way on if all have lost power under everysec, and the master %s', (_, options, hosts) => {
     const world = formed();
+    call(world, 'a', 'CONFIG', 'SET', 'appendfsync', 'everysec');
     call(world, 'a', 'SET', 'key', 'kept');
     world.advance(2500);
     for (const host of THREE.members) world.losePower(host);
@@ -139,6 +140,18 @@ describe('a formed group', () => {
     untilReady(world, hosts);
     expect(call(world, 'c', 'GET', 'key')).toBe('kept');
   });
+
+  test.each(['ab', 'bc', 'ac'])(
+    'serves every acknowledged write with %s after a power failure of all',
+    (pair) => {
+      const world = formed();
+      expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+      for (const host of THREE.members) world.losePower(host);
+      for (const host of pair) world.start(host, THREE);
+      untilReady(world, [...pair]);
+      expect(call(world, pair[0], 'INCR', 'n')).toBe(2);
+    },
+  );
 
   test('ends a member with the folder of another group, and one with data of its own', () => {
     const world = formed();
@@ -157,9 +170,7 @@ describe('a formed group', () => {
     const world = new ServedWorld();
     const startAll = (): void => {
       const members = THREE.members.map((host) => world.virtualWorld.host(host).address);
-      THREE.members.forEach((host, index) =>
-        world.start(host, { members, self: members[index], directives: ['appendfsync always'] }),
-      );
+      THREE.members.forEach((host, index) => world.start(host, { members, self: members[index] }));
       untilReady(world, THREE.members);
     };
     startAll();

@@ -368,7 +368,7 @@ test('a member whose whole disk gives I/O errors at its start ends, and keeps it
   expect(filesAside(world, 'c')).toEqual([]);
 });
 
-describe.each([[[]], [['appendfsync always']]])('a master with a failing disk (%j)', (directives) => {
+describe.each([[[]], [['appendfsync everysec']]])('a master with a failing disk (%j)', (directives) => {
   test.each(['full disk', 'read-only disk'] as const)(
     'gives way before the timeout, and hides a %s from clients',
     (name) => {

@@ -48,6 +48,8 @@ export function servedConfiguration(imported: ImportedConfiguration | null): Pic
   const isManaged = ([name, user]: Words): boolean =>
     name in RESERVED_DIRECTIVES ||
     name === 'rename-command' ||
+    // A migration does not weaken the members' fsync policy either.
+    name.includes('appendfsync') ||
     (name === 'user' && /^(default$|vedette-)/.test(user));
   const { server: password } = imported.access.passwords;
   const managed = imported.serverLines

@@ -328,10 +328,16 @@ const unmeasuredValues: Rule = function* ({ inventory, shards, denials }) {
   }
 };
 
-const usersAndSettings: Rule = function* ({ access: { subjects, remarks } }) {
+const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyncs } }) {
   for (const remark of remarks) yield finding('warning', 'access', remark);
   if (subjects.length > 0)
     yield finding('note', 'access', `Users and settings to copy: ${printable(subjects.join(', '))}.`);
+  if (addsSyncs)
+    yield finding(
+      'note',
+      'access',
+      'The target syncs each write to disk, and the source does not. For a cache, set appendfsync everysec at the target.',
+    );
 };
 
 const databases: Rule = function* ({ keys, target }) {

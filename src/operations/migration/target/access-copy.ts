@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
-import { fieldsOf, ReplyError } from '../../../client/reply.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { partsOf, type Subject } from '../../../instance/administration/changes.js';
 import type { MigrationRecord } from '../../../instance/migration/record.js';
 import { accessRevisionOf } from '../../backup/taking/group-access.js';
@@ -26,6 +26,8 @@ export interface AccessPlan {
   readonly remarks: readonly string[];
   /** The remarks about users and settings in which the target may differ from the source. */
   readonly gaps: readonly string[];
+  /** The target syncs each write, and the source does not. */
+  readonly addsSyncs: boolean;
 }
 
 export function copiedSubjects({ subjects = '' }: MigrationRecord): Subject[] {
@@ -61,8 +63,8 @@ export async function planAccess(
   for (const subject of copied.filter((each) => present.has(each) && !wanted.has(each))) {
     const { kind, name } = partsOf(subject);
     const value = kind === 'setting' ? fieldsOf(replies[0][1])?.get(name) : undefined;
-    // The group must not promise less than by default.
-    if (value !== undefined) wanted.set(subject, [name === 'appendfsync' ? 'everysec' : value]);
+    // A migration never weakens the target's fsync policy.
+    if (value !== undefined && name !== 'appendfsync') wanted.set(subject, [value]);
   }
   const differs = (subject: Subject): boolean => String(present.get(subject)) !== String(wanted.get(subject));
   const isOwn = (subject: Subject): boolean => present.has(subject) && !copied.includes(subject);
@@ -83,6 +85,7 @@ export async function planAccess(
       .map((subject) => [subject, wanted.get(subject) ?? null]),
     remarks: [...ofSource, ...ofKept],
     gaps: [...ofSource.filter(isGap), ...ofKept],
+    addsSyncs: syncsEachWrite(ofTarget[1]) === true && syncsEachWrite(replies[0][1]) === false,
   };
 }
 
@@ -107,6 +110,13 @@ export async function copyAccess(context: MigrationContext, state: TargetState):
     }
   }
   return gaps;
+}
+
+/** Null if the server hides its settings. */
+function syncsEachWrite(settings: Reply): boolean | null {
+  const values = fieldsOf(settings);
+  if (values?.has('appendfsync') !== true) return null;
+  return values.get('appendonly') === 'yes' && values.get('appendfsync') === 'always';
 }
 
 function commandFor([subject, words]: Change): string[] {

@@ -220,6 +220,7 @@ export const FINDING_CODES = [
   'other-dataset',
   'open-slot',
   'no-persistence',
+  'unsynced-writes',
   'small-disk',
   'small-backlog',
   'settings-differ',

@@ -34,6 +34,8 @@ const SETTINGS = [
     'min-replicas-to-acknowledge',
     'durable-election-timeout',
     'data-loss-guards',
+    'appendfsync',
+    'no-appendfsync-on-rewrite',
   ],
   ...[
     'cluster-node-timeout',

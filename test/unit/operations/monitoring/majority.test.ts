@@ -9,7 +9,7 @@ import { settled, statusAt } from '../../../simulation/verdict/served-experiment
 import { printed } from '../../../support/printed-status.js';
 import { call, formed, THREE } from '../../../support/served-calls.js';
 
-const SYNCED = { ...THREE, directives: ['appendfsync always'] };
+const UNSYNCED = { ...THREE, directives: ['appendfsync everysec'] };
 const WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
 const SERVES = 'The group is available, but cannot tolerate another failure.';
 
@@ -27,10 +27,10 @@ const STEPS: Record<string, (world: ServedWorld, host: string) => unknown> = {
 test.each([
   ['write b', THREE, 'healthy', 'can tolerate the loss of any one member'],
   ['kill abc, start bc', THREE, 'at-risk', SERVES],
-  ['unplug abc, start bc', SYNCED, 'at-risk', SERVES],
-  ['kill c, write a, unplug a, start a', THREE, 'at-risk', SERVES],
-  ['kill c, write a, unplug ab, start ab', THREE, 'at-risk', SERVES],
-  ['unplug ab, start b', THREE, 'down', 'the last writes may be only at a.'],
+  ['unplug abc, start bc', THREE, 'at-risk', SERVES],
+  ['kill c, write a, unplug a, start a', UNSYNCED, 'at-risk', SERVES],
+  ['kill c, write a, unplug ab, start ab', UNSYNCED, 'at-risk', SERVES],
+  ['unplug ab, start b', UNSYNCED, 'down', 'the last writes may be only at a.'],
   ['kill c, wipe a, start a', THREE, 'down', '$ vedette group accept-loss b'],
   ['kill a', WITNESS, 'at-risk', 'Only b has the current data.'],
   ['kill c', WITNESS, 'at-risk', SERVES],

@@ -17,6 +17,7 @@ async function earlyCauses(world: ServedWorld, host: string): Promise<string> {
 /** a and b lose power, and b returns. */
 function afterTwoPowerFailures(): ServedWorld {
   const world = formed();
+  call(world, 'a', 'CONFIG', 'SET', 'appendfsync', 'everysec');
   expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   for (const host of 'ab') world.losePower(host);
   world.start('b', THREE);

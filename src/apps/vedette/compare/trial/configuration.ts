@@ -38,7 +38,7 @@ function allowingMarkers(lines: readonly Words[]): Words[] {
 export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): boolean {
   const setting = (name: string): string | undefined =>
     lastValue(imported?.serverLines ?? [], name)?.toLowerCase();
-  return (variant === 'served' || setting('appendonly') === 'yes') && setting('appendfsync') !== 'always';
+  return variant !== 'served' && setting('appendonly') === 'yes' && setting('appendfsync') !== 'always';
 }
 
 /** Sentences about all that the members get differently from the user's files; none without files. */
@@ -78,7 +78,7 @@ function ownChangesOf(column: Column, settings: CompareSettings, imported: Impor
     const { managed } = servedConfiguration(imported);
     return [
       settings.overridesTimeouts ? `--down-after ${settings.downAfterMs}` : 'its default timeouts',
-      'an append-only file',
+      'an append-only file with appendfsync always',
       ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
       ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
     ];

@@ -18,7 +18,7 @@ export const REMEDIES = {
     'With Redis, `min-replicas-to-write 1` and `min-replicas-max-lag 1` stop an isolated master after about two seconds. That limits the loss, but does not prevent it, and the client must ask for the master again after `NOREPLICAS`.',
   guards:
     "Use Vedette's servers and sentinels with `data-loss-guards yes`, their default. They pause the writes for a planned failover, and replace a master that comes back empty, so that only what it accepts meanwhile is lost.",
-  fsync: 'Set `appendonly yes` and `appendfsync always`. `vedette serve` needs only the second one.',
+  fsync: 'Set `appendonly yes` and `appendfsync always`. `vedette serve` has both by default.',
   reconnect: 'Catch connection errors and error replies in every thread of the program, and connect again.',
   configuration: 'Change the line that is named above.',
   'failure-timeout':

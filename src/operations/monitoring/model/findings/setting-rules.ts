@@ -7,7 +7,7 @@ import { viewOf } from '../sentinel-views.js';
 import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
 import { addressesOf, allServers, serversOf, type Observation, type Rule, type Scene } from './rule.js';
 
-export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, smallBacklog];
+export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, unsyncedWrites, smallBacklog];
 
 /** A replica with another value behaves differently when it has become master. */
 const GROUP_SETTINGS = [
@@ -50,10 +50,14 @@ const MEGABYTE = 1024 * 1024;
 /** A backlog should also last for a replica that restarts. */
 const MIN_ABSENCE_MS = 10_000;
 
-function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
-  // Members give their parts the values of their release, so the rest of an upgrade ends the difference.
+/** Members give their servers the values of their release, so the rest of an upgrade ends a difference. */
+function isBeingUpgraded(topology: Scene['topology']): boolean {
   const releases = allServers(topology).flatMap(({ answer }) => answer?.info.get('vedette_version') ?? []);
-  if (shell.isManaged && new Set(releases).size > 1) return;
+  return new Set(releases).size > 1;
+}
+
+function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
+  if (shell.isManaged && isBeingUpgraded(topology)) return;
   const ofServers = (servers: readonly Peer[], name: string) =>
     differing(
       servers,
@@ -131,6 +135,31 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
               .filter(isOff)
               .map((server) => shell.set(server, guard, 'yes'))
           : [shell.set(master, 'appendonly', 'yes')]),
+      ],
+    };
+  }
+}
+
+/** With these values a server acknowledges only synced writes. One server with another value weakens its whole group. */
+const SYNC_SETTINGS = { appendfsync: 'always', 'no-appendfsync-on-rewrite': 'no' };
+
+/** A stock `redis.conf` in `--config` weakens the members' default unnoticed. A group that evicts keys is a cache. */
+function* unsyncedWrites({ topology, groups, shell }: Scene): Iterable<Observation> {
+  if (!shell.isManaged || isBeingUpgraded(topology)) return;
+  const servers = groups
+    .filter(({ master }) => settingOf(master, 'maxmemory-policy') === 'noeviction')
+    .flatMap(serversOf);
+  for (const [name, safe] of Object.entries(SYNC_SETTINGS)) {
+    const unsynced = servers.filter((server) => (settingOf(server, name) ?? safe) !== safe);
+    if (unsynced.length === 0) continue;
+    yield {
+      code: 'unsynced-writes',
+      severity: 'advice',
+      title: 'Writes are acknowledged before they are on disk',
+      members: addressesOf(unsynced),
+      reason: `With ${name} ${settingOf(unsynced[0], name)}, a power failure of several members can lose acknowledged writes, and the group may then wait for all of them.`,
+      commands: [
+        inWords(`Unless the data are a cache, set ${name} to ${safe}.`, shell.set(unsynced[0], name, safe)),
       ],
     };
   }
