@@ -71,7 +71,7 @@ export class Cluster implements BusHandler {
 
   constructor({ server, replication, persistence, nodes }: ClusterParts) {
     const { platform, log, config } = server;
-    const { timers, disk, processes } = platform;
+    const { timers, disk } = platform;
     const { view, path, isNew } = nodes;
     this.server = server;
     this.replication = replication;
@@ -83,7 +83,7 @@ export class Cluster implements BusHandler {
       disk,
       timers,
       log,
-      onFailure: () => processes.exit(1),
+      onFailure: () => server.exitAtDiskError(),
     });
     const clock = new SteadyClock(platform.clock);
     const context = new NodeContext(view, this.store, log, config, clock);

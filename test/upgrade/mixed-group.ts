@@ -39,7 +39,7 @@ export class MixedGroup {
     const { current, released } = this;
     const { virtualWorld } = current;
     const listeners = [current, released].map((world) => world.virtualWorld.onExit!);
-    virtualWorld.onExit = (process) => listeners.forEach((listener) => listener(process));
+    virtualWorld.onExit = (process, code) => listeners.forEach((listener) => listener(process, code));
     for (const user of [released, released.parts]) Object.assign(user, { virtualWorld });
     this.hosts = [...options.members, ...(options.witnesses ?? [])];
     for (const host of this.hosts) this.start(host, released);

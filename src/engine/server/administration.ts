@@ -3,6 +3,9 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from './clients/client.js';
 import type { Command } from './dispatch/command.js';
 
+/** `EX_IOERR`. It tells the member that its server has not crashed, but should wait for the disk. */
+export const DISK_ERROR_STATUS = 74;
+
 export interface Administration {
   /** This master is about to become a replica. */
   beforeDemotion?(): void;

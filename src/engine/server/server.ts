@@ -18,7 +18,7 @@ import type { Listener, Platform, Timer } from '../../base/platform/platform.js'
 import { SteadyClock } from '../../base/platform/steady-clock.js';
 import { ChunkPool } from '../../base/resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import type { Administration } from './administration.js';
+import { DISK_ERROR_STATUS, type Administration } from './administration.js';
 import { BeforeReplies } from './before-replies.js';
 import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
@@ -418,6 +418,11 @@ export class Server {
     if (this.turnEndScheduled) return;
     this.turnEndScheduled = true;
     this.platform.timers.endOfTurn(this.endTurn, true);
+  }
+
+  /** Ends the process because a write or an fsync has failed. The caller has logged the reason. */
+  exitAtDiskError(): void {
+    this.platform.processes.exit(this.administration === null ? 1 : DISK_ERROR_STATUS);
   }
 
   /** Discards MULTI and WATCH state. */

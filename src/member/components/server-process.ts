@@ -4,6 +4,7 @@ import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/proto
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { DISK_ERROR_STATUS } from '../../engine/server/administration.js';
 import type { Logger } from '../../base/log/logger.js';
 import { progressIn } from '../../operations/monitoring/model/progress.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -52,6 +53,8 @@ export interface PartContext {
   mayStart(): boolean;
   /** False while its disk fails or its files are gone. Then the process may have the only copy of its data. */
   hasIntactFiles(): boolean;
+  /** The server has exited, or has not started, because it could not write a file. */
+  onDiskError(problem: string): void;
   /** The cores that all servers of the member have used lately. */
   usedCores(): number;
   readonly onChange: () => void;
@@ -152,8 +155,10 @@ export class ServerProcess {
     this.noteLogins();
     serverFiles.writeConfig('server', lines, (error) => {
       if (stopCallbacks.length > 0) return this.onExit('');
-      if (error !== null)
+      if (error !== null) {
+        this.context.onDiskError(systemErrorText(error));
         return this.onExit(`cannot write ${serverFiles.configPath('server')}: ${systemErrorText(error)}`);
+      }
       this.context.serverWatch.prepare();
       const process = machine.startProcess('server', serverFiles.configPath('server'), (how) =>
         this.onExit(how),
@@ -338,7 +343,8 @@ export class ServerProcess {
     if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
     // A client that repeats a fatal command must not end the member.
     const isClientsFault = this.context.serverWatch.onExit();
-    // Nor must damaged files, which are tried again until they are repaired or can be spared.
+    if (how === `status ${DISK_ERROR_STATUS}`) this.context.onDiskError('a write of its server has failed');
+    // Nor must a failing disk or damaged files, which are tried again until they are repaired or can be spared.
     const isUnexplained = hasCrashed && !isClientsFault && this.hasUsableFiles();
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - CRASH_WINDOW_MS),

@@ -1,9 +1,14 @@
-/** Tries a write now and then, because a server without clients does not notice that its disk is full or read-only. */
+/**
+ * Tries a write now and then, because a server without clients does not notice that its disk is full or read-only.
+ *
+ * Thin volumes and failing devices report errors only at the fsync, so only a synced write ends a problem. The other writes are
+ * not synced, because that would commit the file system's journal and delay the server's fsyncs.
+ */
 import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { DISK_CHECK_MS, RECONCILE_RETRY_MS } from '../times.js';
+import { CRASH_WINDOW_MS, DISK_CHECK_MS, LONGEST_RETRY_MS, RECONCILE_RETRY_MS } from '../times.js';
 
 /** More than the files that the parts need for their start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
@@ -32,6 +37,9 @@ export class DiskCheck {
   isFolderGone = false;
   private readonly path: string;
   private endedAtMs: number | null = -Infinity;
+  /** When the server has last failed at the disk. */
+  private failedAtMs = -Infinity;
+  private backoffMs = 0;
 
   constructor(
     private readonly platform: Pick<Platform, 'disk' | 'clock'>,
@@ -41,26 +49,38 @@ export class DiskCheck {
     this.path = join(directory, MEMBER_DIRECTORY, 'check.tmp-0');
   }
 
+  /** The server has failed at the disk. A small write may succeed where the server's do not, so each repetition doubles the wait. */
+  noteFailure(problem: string): void {
+    const nowMs = this.platform.clock.monotonicMs();
+    const isRepeated = nowMs - this.failedAtMs < this.backoffMs + CRASH_WINDOW_MS;
+    this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, LONGEST_RETRY_MS) : RECONCILE_RETRY_MS;
+    this.failedAtMs = nowMs;
+    this.problem ??= problem;
+    this.onChange();
+  }
+
   /** @param isUrgent a part has ended or reports an error */
   reconcile(isUrgent: boolean): void {
     const { disk, clock } = this.platform;
     const intervalMs = isUrgent ? RECONCILE_RETRY_MS : DISK_CHECK_MS;
     if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;
     this.endedAtMs = null;
+    const isSynced = this.problem !== null;
     disk.open(this.path, 'write', (openError, file) => {
-      if (file === null) return this.end(openError);
-      file.write(BYTES, (writeError) =>
+      if (file === null) return this.end(openError, isSynced);
+      const remove = (writeError: NodeJS.ErrnoException | null): void =>
         // A file that stayed would keep its blocks on a full disk.
         file.close((closeError) =>
-          disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error)),
-        ),
-      );
+          disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error, isSynced)),
+        );
+      file.write(BYTES, (error) => (error === null && isSynced ? file.sync(remove) : remove(error)));
     });
   }
 
-  private end(error: NodeJS.ErrnoException | null): void {
+  private end(error: NodeJS.ErrnoException | null, isSynced: boolean): void {
     this.endedAtMs = this.platform.clock.monotonicMs();
     if (OTHER_CAUSES.includes(error?.code ?? '')) return;
+    if (error === null && (!isSynced || this.endedAtMs < this.failedAtMs + this.backoffMs)) return;
     const before = this.problem;
     this.problem = error === null ? null : systemErrorText(error);
     this.isFolderGone = error?.code === 'ENOENT';

@@ -13,8 +13,9 @@ import { savedManifestFile } from '../directory/saved-configuration.js';
 import { moveTree, timestampOf, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
 
+const UNWRITABLE_DISK = /No space left on device|Disk quota exceeded|Read-only file system/;
 /** A server that cannot write does not start either, but its files are sound. */
-const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
+const FAILING_DISK = new RegExp(`${UNWRITABLE_DISK.source}|Too many open files`);
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
 const MANIFEST_REPAIR =
   'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
@@ -37,6 +38,7 @@ export class DamagedFiles {
     private readonly settings: MemberSettings,
     private readonly files: ServerFiles,
     private readonly isFounding: () => boolean,
+    private readonly onDiskError: (problem: string) => void,
   ) {}
 
   /** The last term that the server has promised; null if its file is damaged. */
@@ -50,6 +52,8 @@ export class DamagedFiles {
   find(): Damage | null {
     const { groupFilePath, nodesPath } = this.files;
     const loadProblem = this.takeLoadProblem();
+    const diskError = UNWRITABLE_DISK.exec(loadProblem ?? '');
+    if (diskError !== null) this.onDiskError(diskError[0]);
     const voteProblem = this.problemOf(groupFilePath, (text) => parseState(text) !== null);
     const nodesProblem =
       voteProblem === null && this.lacksNodesFile

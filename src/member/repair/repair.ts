@@ -62,6 +62,7 @@ export class Repair {
       settings,
       context.serverFiles,
       () => folder.state.isFounding,
+      (problem) => this.check.noteFailure(problem),
     );
     this.foreignFiles = new ForeignFiles(machine.platform, settings, context.serverFiles, () =>
       context.onChange(),
@@ -164,7 +165,8 @@ export class Repair {
     if (this.check.problem !== null) return false;
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
     const found = this.files.find();
-    if (found === null) return this.foreignFiles.allowsStart(this.context.folder.state.id);
+    if (found === null)
+      return this.check.problem === null && this.foreignFiles.allowsStart(this.context.folder.state.id);
     if (this.damage === null) this.damagedSinceMs = this.nowMs;
     this.retryMs = this.damage === null ? RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
     this.retryAtMs = this.nowMs + this.retryMs;

@@ -25,7 +25,7 @@ import { Readiness } from './readiness.js';
 /** What a member shares with its supervisors. For a shard, the settings, the files and the log are those of its server. */
 export interface SupervisorContext extends Omit<
   ControllerContext,
-  'serverWatch' | 'mayStart' | 'hasIntactFiles' | 'configurationFacts'
+  'serverWatch' | 'mayStart' | 'hasIntactFiles' | 'onDiskError' | 'configurationFacts'
 > {
   readonly peers: PeerMachines;
   readonly administrator: Administrator;
@@ -66,6 +66,7 @@ export class Supervisor {
         datasetDirective: shared.folder.datasetDirective,
       }),
       hasIntactFiles: () => !repair.hasFailingDisk,
+      onDiskError: (problem) => repair.check.noteFailure(problem),
       mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),
     };
     this.administrator = shared.administrator;

@@ -21,7 +21,7 @@ export class UnpersistedWrites {
   /** Called before each command of the stream. Returns false when the process is ending. */
   mayApply(client: Client, request: Request): boolean {
     if (this.isDiskWritable) return true;
-    const { gates, commands, config, log, steadyNowMs, platform } = this.server;
+    const { gates, commands, config, log, steadyNowMs } = this.server;
     const command = commands.findCalled(request);
     // A message, such as the hello of a sentinel, changes nothing that the disk must keep.
     const writes = command?.isWrite === true;
@@ -33,7 +33,7 @@ export class UnpersistedWrites {
     }
     if (writes && !config.values['replica-ignore-disk-write-errors']) {
       log.warning('Replica was unable to write command to disk.');
-      platform.processes.exit(1);
+      this.server.exitAtDiskError();
       return false;
     }
     if (steadyNowMs - this.lastWarningMs >= WARNING_INTERVAL_MS) {

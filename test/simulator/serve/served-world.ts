@@ -116,9 +116,9 @@ export class ServedWorld {
     this.parts.onStartFailure = () => undefined;
     this.virtualWorld = this.parts.virtualWorld;
     const { onExit } = this.virtualWorld;
-    this.virtualWorld.onExit = (process) => {
-      onExit?.(process);
-      this.exitListeners.get(process.name)?.('status 0');
+    this.virtualWorld.onExit = (process, code) => {
+      onExit?.(process, code);
+      this.exitListeners.get(process.name)?.(`status ${code}`);
     };
   }
 

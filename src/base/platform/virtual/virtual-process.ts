@@ -196,7 +196,7 @@ export class VirtualProcess implements Platform, DiskOwner {
 
   /** The process ends itself: its connections are closed. */
   exit(code: number): void {
-    if (this.isAlive) this.world.onExit?.(this);
+    if (this.isAlive) this.world.onExit?.(this, code);
     this.end({ kind: 'exited', code });
     for (const connection of this.connections) connection.abandon('close');
     this.closeAll();

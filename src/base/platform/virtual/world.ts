@@ -61,7 +61,7 @@ export class VirtualWorld {
   /** Called before each event. Tests compare repeated runs with it. */
   onEvent: ((event: ProcessEvent) => void) | null = null;
   /** Called when a process is about to end itself, while its connections are still open. */
-  onExit: ((process: VirtualProcess) => void) | null = null;
+  onExit: ((process: VirtualProcess, code: number) => void) | null = null;
   /** Called when a file gets a second writer. The error is thrown in an event of its own, where no process can catch it. */
   onSecondWriter = (text: string): void => {
     this.scheduleAt(this.nowMs, null, () => {

@@ -369,7 +369,7 @@ export class AppendLog implements PropagationSink {
       server.log.warning(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${text}. Exiting...`,
       );
-      server.platform.processes.exit(1);
+      server.exitAtDiskError();
       return;
     }
     const nowMs = server.platform.clock.monotonicMs();
@@ -463,7 +463,7 @@ export class AppendLog implements PropagationSink {
       server.log.warning(
         `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${text}. Exiting...`,
       );
-      server.platform.processes.exit(1);
+      server.exitAtDiskError();
       return;
     }
     server.log.warning(`Fail to fsync the AOF file: ${text}`);
