@@ -290,9 +290,12 @@ export interface FileHandle {
     callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void,
     room?: Buffer,
   ): void;
-  /** Sets the position of the next {@link read}. No operation may be under way. */
+  /** Sets the position of the next read or write. No operation may be under way. */
   seek(position: number): void;
-  /** fsync: the bytes written so far survive a crash once this has called back without an error. */
+  /**
+   * fdatasync: the bytes written so far survive a crash once this has called back without an error. After an error they may never
+   * reach the disk, whatever later calls say.
+   */
   sync(callback: (error: NodeJS.ErrnoException | null) => void): void;
   /**
    * As {@link sync}, but later writes do not wait for it. All other operations do. A platform without it keeps the order of all
@@ -306,9 +309,9 @@ export interface FileHandle {
 
 /**
  * `create` makes a new file and fails if the name exists. `write` creates or empties the file, `append` creates it or continues
- * at its end. A file must be open for one writer at most.
+ * at its end, and `update` overwrites parts of an existing one. A file must be open for one writer at most.
  */
-export type OpenMode = 'read' | 'create' | 'write' | 'append';
+export type OpenMode = 'read' | 'create' | 'write' | 'append' | 'update';
 
 /**
  * Files. A running server uses the callback forms, because it must not wait for a disk. The `Sync` forms are for the

@@ -48,7 +48,13 @@ import { replaceInPlace, replaceInPlaceSync } from './replace-in-place.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
-const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = { read: 'r', create: 'wx', write: 'w', append: 'a' };
+const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = {
+  read: 'r',
+  create: 'wx',
+  write: 'w',
+  append: 'a',
+  update: 'r+',
+};
 /** For pid files, logs and reports. */
 const PUBLIC_FILE_MODE = 0o644;
 const NOTHING = Buffer.alloc(0);

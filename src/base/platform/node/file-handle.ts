@@ -2,7 +2,7 @@
  * An open file. Node runs file operations on a thread pool in any order. This class starts each operation when the
  * previous one has finished, so that appends, syncs and truncations of a file stay in order.
  */
-import { close, fsync, ftruncate, read, truncate, write, writeSync, writev, writevSync } from 'node:fs';
+import { close, fdatasync, ftruncate, read, truncate, write, writeSync, writev, writevSync } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
 import { turnEnds } from './turn-ends.js';
 import { mayGather, unwrittenOf } from './gathered-writes.js';
@@ -95,7 +95,7 @@ export class NodeFileHandle implements FileHandle {
 
   sync(callback: Done): void {
     this.enqueueAfterSync(() =>
-      fsync(this.descriptor, (error) => {
+      fdatasync(this.descriptor, (error) => {
         // Replies wait for this event, so its turn may end with it, as with a short read.
         turnEnds.beginRead(0);
         try {
@@ -112,7 +112,7 @@ export class NodeFileHandle implements FileHandle {
   syncAside(callback: Done): void {
     this.enqueueAfterSync(() => {
       const aside: typeof this.aside = (this.aside = { next: null });
-      fsync(this.descriptor, (error) => {
+      fdatasync(this.descriptor, (error) => {
         this.aside = null;
         aside.next?.();
         callback(error);

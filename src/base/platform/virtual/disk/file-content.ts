@@ -1,20 +1,27 @@
 /**
- * The bytes of a file: those that processes see, and those that are durable. A sync makes the visible bytes durable. A
- * crash restores the durable bytes.
+ * The bytes of a file: those that processes see, and those that are durable. A sync makes the changed bytes durable. A failed one
+ * forgets that they were changed, as Linux does: they stay visible, and no later sync writes them. A crash restores the durable bytes.
  */
 import type { SeededRandom } from '../seeded-random.js';
 
 const INITIAL_CAPACITY_BYTES = 256;
 const SECTOR_BYTES = 512;
 
+interface Range {
+  readonly start: number;
+  end: number;
+}
+
 export class FileContent {
   private buffer: Buffer = Buffer.alloc(INITIAL_CAPACITY_BYTES);
   private size = 0;
-  /** The same buffer as `buffer` until a byte below `durableSize` is overwritten, so that a sync copies nothing. */
-  private durableBuffer = this.buffer;
+  /** Null while the durable bytes are the beginning of `buffer`, as in a file that is only appended to. */
+  private durableBuffer: Buffer | null = null;
   private durableSize = 0;
-  /** The number of bytes at the beginning that are the same in both. */
+  /** No byte before this has been changed since the last sync. */
   private commonSize = 0;
+  private changed: Range[] = [];
+  private hasFailedSync = false;
 
   get sizeBytes(): number {
     return this.size;
@@ -26,19 +33,22 @@ export class FileContent {
   }
 
   durableBytes(): Buffer {
-    return Buffer.from(this.durableBuffer.subarray(0, this.durableSize));
+    return Buffer.from((this.durableBuffer ?? this.buffer).subarray(0, this.durableSize));
   }
 
   /** Writes at a position. If it is beyond the end, the gap is filled with zeros. */
   writeAt(position: number, bytes: Buffer): void {
     const start = Math.min(position, this.size);
     const end = position + bytes.length;
-    const overwritesDurable = this.durableBuffer === this.buffer && start < this.durableSize;
-    if (end > this.buffer.length || overwritesDurable) this.moveToOwnBuffer(end);
+    if (start < this.durableSize) this.durableBuffer ??= this.durableBytes();
+    this.buffer = withCapacity(this.buffer, end);
     this.buffer.fill(0, start, position);
     bytes.copy(this.buffer, position);
     this.size = Math.max(this.size, end);
     this.commonSize = Math.min(this.commonSize, start);
+    const last = this.changed.at(-1);
+    if (last?.end === start) last.end = end;
+    else this.changed.push({ start, end });
   }
 
   truncate(sizeBytes: number): void {
@@ -48,46 +58,72 @@ export class FileContent {
   }
 
   sync(): void {
-    this.durableBuffer = this.buffer;
-    this.durableSize = this.size;
-    this.commonSize = this.size;
+    this.writeBack(this.size, this.changed);
+  }
+
+  failSync(): void {
+    this.durableBuffer ??= this.durableBytes();
+    this.changed = [];
+    this.hasFailedSync = true;
+  }
+
+  /** An orderly reboot shows what a failed sync has lost. */
+  dropCache(): void {
+    if (!this.hasFailedSync) return;
+    this.sync();
+    this.showDurable();
   }
 
   /**
    * Drops the bytes that were not synced. A torn crash keeps a random part of them, because the kernel may have written
    * it already: appended bytes up to a random position, and random sectors of the overwritten ones.
+   *
+   * A truncation is not torn: the bytes behind the new end are there or not. (A real file system can leave zeros there up
+   * to the end of the sector. A log whose repair is interrupted in that way must be repaired with vedette-check-aof.)
    */
   crash(torn: boolean, random: SeededRandom): void {
     const appendedBytes = this.size - this.durableSize;
     if (torn && appendedBytes > 0 && this.commonSize === this.durableSize) {
-      this.size = this.durableSize + random.integer(appendedBytes + 1);
+      this.writeBack(this.durableSize + random.integer(appendedBytes + 1), this.changed);
     } else if (torn && this.commonSize < this.durableSize) {
-      this.buffer = this.mixedSectors(random);
-      this.size = this.buffer.length;
-    } else {
-      this.buffer = this.durableBytes();
-      this.size = this.durableSize;
+      const sizeBytes = random.chance(0.5) ? this.size : this.durableSize;
+      const sectors = this.changedSectors.filter(() => random.chance(0.5));
+      this.writeBack(sizeBytes, sectors);
     }
-    this.sync();
+    this.showDurable();
   }
 
-  /**
-   * A truncation is not torn: the bytes behind the new end are there or not. (A real file system can leave zeros there up
-   * to the end of the sector. A log whose repair is interrupted in that way must be repaired with vedette-check-aof.)
-   */
-  private mixedSectors(random: SeededRandom): Buffer {
-    const mixed = Buffer.alloc(random.chance(0.5) ? this.size : this.durableSize);
-    const cached = this.buffer.subarray(0, this.size);
-    this.durableBytes().copy(mixed);
-    for (let start = 0; start < Math.min(mixed.length, this.size); start += SECTOR_BYTES) {
-      if (random.chance(0.5)) cached.subarray(start, start + SECTOR_BYTES).copy(mixed, start);
-    }
-    return mixed;
+  private get changedSectors(): Range[] {
+    const starts = new Set<number>();
+    for (const { start, end } of this.changed)
+      for (let at = start - (start % SECTOR_BYTES); at < end; at += SECTOR_BYTES) starts.add(at);
+    return [...starts].map((start) => ({ start, end: start + SECTOR_BYTES }));
   }
 
-  private moveToOwnBuffer(neededBytes: number): void {
-    const larger = Buffer.alloc(neededBytes > this.buffer.length ? neededBytes * 2 : this.buffer.length);
-    this.buffer.copy(larger, 0, 0, this.size);
-    this.buffer = larger;
+  private writeBack(sizeBytes: number, ranges: readonly Range[]): void {
+    if (this.durableBuffer !== null) {
+      const durable = (this.durableBuffer = withCapacity(this.durableBuffer, sizeBytes));
+      if (sizeBytes > this.durableSize) durable.fill(0, this.durableSize, sizeBytes);
+      const limit = Math.min(sizeBytes, this.size);
+      for (const { start, end } of ranges)
+        if (start < limit) this.buffer.copy(durable, start, start, Math.min(end, limit));
+    }
+    this.durableSize = this.commonSize = sizeBytes;
+    this.changed = [];
   }
+
+  private showDurable(): void {
+    this.buffer = this.durableBuffer ?? this.buffer;
+    this.durableBuffer = null;
+    this.size = this.commonSize = this.durableSize;
+    this.changed = [];
+    this.hasFailedSync = false;
+  }
+}
+
+function withCapacity(buffer: Buffer, neededBytes: number): Buffer {
+  if (neededBytes <= buffer.length) return buffer;
+  const larger = Buffer.alloc(2 * neededBytes);
+  buffer.copy(larger);
+  return larger;
 }

@@ -2,7 +2,7 @@
  * The disk of a virtual host. It survives the processes, and knows which content would survive a power failure.
  *
  * The rules are the strictest that POSIX allows: content is durable after a sync of the file, and a name (creation,
- * rename, removal) after a sync of its directory. Creating and removing directories is durable at once. Paths are
+ * rename, removal) after a sync of its directory. A failed sync loses the bytes that it should have written. Creating and removing directories is durable at once. Paths are
  * absolute and normalised. Operations throw errors like those of the system.
  */
 import type { InPlaceChange } from '../../in-place-replacement.js';
@@ -76,12 +76,14 @@ export class FileSystem {
   /** The machine starts again, with another kernel. */
   noteBoot(): void {
     this.boots++;
+    for (const { files } of this.directories.values())
+      for (const { content } of files.values()) content.dropCache();
   }
 
   /** A power failure, by the rules at the top of this file. Open files must not be used afterwards. */
   crash(options: CrashOptions = {}): void {
     const { torn = false, within } = options;
-    this.noteBoot();
+    this.boots++;
     for (const [path, directory] of this.directories) {
       if (within !== undefined && path !== within && !path.startsWith(`${within}/`)) continue;
       const namesSurvive = torn && this.random.chance(0.5);
@@ -153,7 +155,7 @@ export class FileSystem {
     this.faults.check('open', path);
     if (mode === 'read') return this.existing(path, 'open');
     if (mode === 'create' && this.find(path) !== null) throw systemError('EEXIST', 'open', path);
-    const file = this.create(path, NEW_FILE_MODE);
+    const file = mode === 'update' ? this.existing(path, 'open') : this.create(path, NEW_FILE_MODE);
     if ((file.mode & WRITE_BITS) === 0) throw systemError('EACCES', 'open', path);
     if (mode === 'write') file.content.truncate(0);
     return file;
@@ -180,7 +182,12 @@ export class FileSystem {
   }
 
   sync(path: string, file: VirtualFile): void {
-    this.faults.check('sync', path);
+    try {
+      this.faults.check('sync', path);
+    } catch (error) {
+      file.content.failSync();
+      throw error;
+    }
     file.content.sync();
   }
 
