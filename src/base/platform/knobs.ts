@@ -67,6 +67,13 @@ const DEFAULTS = {
   /** The same for a client in the run queue. Thousands may be there at the same time. */
   clientQueuedReadAheadBytes: 16 * KIB,
 
+  // The journal of the AOF.
+
+  /** A longer write is not copied into the journal, because writing it twice would take longer than the fsync of an append. */
+  journalWriteBytes: 128 * KIB,
+  /** The AOF is synced when a segment has this much. The segment may grow to twice that meanwhile. */
+  journalCheckpointBytes: 4 * MIB,
+
   // Replication.
 
   /** A durable group's master runs no data command while its write quorum has more than this left to apply. */

@@ -10,7 +10,7 @@ import type { LogDirectory } from './aof/log-directory.js';
 const MAX_KEPT = 3;
 const MARKER_TEXT =
   'The server has run without its AOF, so the snapshot may have writes that the AOF lacks.\n';
-const LOG_FILE = /^\.\d+\.(?:base\.(?:rdb|aof)|incr\.aof)$/;
+const LOG_FILE = /^\.(?:\d+\.(?:base\.(?:rdb|aof)|incr\.aof|failed-sync-\d+)|journal-[ab])$/;
 /** A base without keys has only its header. */
 const EMPTY_BASE_BYTES = 256;
 

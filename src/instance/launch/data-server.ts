@@ -103,11 +103,13 @@ export function composeDataServer(parts: ServiceParts): DataService {
         if (problem === null && cluster !== null) cluster.start(done);
         else done(problem);
       };
-      const loss = checkLogLength(server, persistence.aof);
-      if (loss !== null) return onLoaded(loss, null);
-      replication.rewind.beforeLoad((loads) =>
-        loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
-      );
+      persistence.aof.recover((failure) => {
+        const problem = failure ?? checkLogLength(server, persistence.aof);
+        if (problem !== null) return onLoaded(problem, null);
+        replication.rewind.beforeLoad((loads) =>
+          loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
+        );
+      });
       warmUpConfigRewrite(server);
       learnAddressesOfGroup(server, replication);
     },

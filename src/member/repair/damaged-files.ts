@@ -13,7 +13,8 @@ import { savedManifestFile } from '../directory/saved-configuration.js';
 import { moveTree, timestampOf, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
 
-const UNWRITABLE_DISK = /No space left on device|Disk quota exceeded|Read-only file system/;
+const UNWRITABLE_DISK =
+  /No space left on device|Disk quota exceeded|Read-only file system|(?<=^Can't (?:fsync|repair) the AOF[^:]*: ).+/;
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = new RegExp(`${UNWRITABLE_DISK.source}|Too many open files`);
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;

@@ -1,7 +1,7 @@
 /**
  * vedette-check-aof: checks an append-only log, or one file of it, without a server. Reports the last valid byte of a
  * file and the reason of the error after it, and can truncate the last file there. The output is that of
- * redis-check-aof, which knows neither checksums nor the watermark.
+ * redis-check-aof, which knows neither checksums, the watermark nor the journal.
  */
 import { dirname } from 'node:path';
 import { CommandReader } from '../../engine/persistence/aof/command-reader.js';
@@ -17,6 +17,8 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import { beginsWithSnapshot } from '../../data/rdb/magic.js';
 import { isWord, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
+import { presentSegments } from '../../engine/persistence/aof/journal/files.js';
+import { completeLog } from './complete-log.js';
 import { RdbCheck } from './check-rdb.js';
 import { fileBlocks, truncateFile } from './file-blocks.js';
 import { checksumLine, FileChecksums } from '../../engine/persistence/aof/file-checksums.js';
@@ -76,6 +78,9 @@ export class LogCheck {
       return;
     }
     this.print('Start checking Old-Style AOF');
+    const manifestPath = manifestPathOf(path);
+    if (manifestPath !== path && this.platform.disk.statusSync(manifestPath) !== null)
+      await this.completeFromJournal(manifestPath, null);
     const verdict = await this.checkFile(path, path, true, beginsWithSnapshot(beginning));
     this.report(verdict, path, 'AOF');
   }
@@ -83,6 +88,7 @@ export class LogCheck {
   private async checkManifest(path: string): Promise<void> {
     this.print('Start checking Multi Part AOF');
     const manifest = this.readManifest(path);
+    await this.completeFromJournal(path, manifest);
     const files = filesToLoad(manifest);
     let announcesIncrements = true;
     for (const file of files) {
@@ -103,6 +109,15 @@ export class LogCheck {
     this.print('All AOF files and manifest are valid');
   }
 
+  private async completeFromJournal(path: string, manifest: Manifest | null): Promise<void> {
+    const { disk } = this.platform;
+    if (presentSegments(disk, path).length === 0) return;
+    const error = await completeLog(disk, path, manifest ?? this.readManifest(path), (text) =>
+      this.print(text),
+    );
+    if (error !== null) this.fail(`Cannot complete the AOF from its journal: ${systemErrorText(error)}`);
+  }
+
   private async checkWatermark(path: string, manifest: Manifest): Promise<void> {
     const loss = new WatermarkFile(this.platform.disk, () => path).findLoss(manifest);
     if (loss === null || loss.isAccepted || loss.isRestoredCopy) return;
@@ -118,7 +133,7 @@ export class LogCheck {
 
   private async truncate(path: string, sizeBytes: number): Promise<void> {
     await truncateFile(this.platform.disk, path, sizeBytes);
-    this.acceptLength(path.replace(/\.\d+\.incr\.aof$/, '.manifest'));
+    this.acceptLength(manifestPathOf(path));
   }
 
   private acceptLength(manifestPath: string): void {
@@ -267,6 +282,10 @@ export class LogCheck {
     this.print(line);
     throw new CheckFailed(line);
   }
+}
+
+function manifestPathOf(incrementPath: string): string {
+  return incrementPath.replace(/\.\d+\.incr\.aof$/, '.manifest');
 }
 
 const BAD_PREAMBLE = 'RDB preamble of AOF file is not sane, aborting.';

@@ -29,6 +29,8 @@ function filesAside(world: ServedWorld, host: string): string[] {
 function restartDamaged(world: ServedWorld, host: string, pattern: RegExp): void {
   world.kill(host);
   damageFiles(world, host, pattern);
+  // The journal of so short a log would repair it.
+  if (pattern === LOG) damageFiles(world, host, /\.journal-/, 'removed');
   world.start(host);
 }
 
@@ -348,7 +350,7 @@ test('a member whose log fails to open for a while tries it again, also without 
     .disk.faults.add({ operation: 'sync', code: 'EIO', path: '.incr.aof' });
   for (const host of 'bc') world.start(host);
   world.advance(4000);
-  expect(world.machine('b').member?.report.servers[0].hasData).toBe(false);
+  expect([world.serverOf('b')?.server.role, world.masters]).toEqual([undefined, []]);
   fix();
   world.advance(6000);
   expect(call(world, 'c', 'INCR', 'n')).toBe(11);

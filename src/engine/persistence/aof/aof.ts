@@ -17,13 +17,14 @@ import type { Snapshots } from '../snapshots.js';
 import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFiles } from '../unloaded-files.js';
-import { AppendLog } from './append-log.js';
+import { AppendLog, type OpenIncrement } from './append-log.js';
 import type { LogBacklog } from './log-backlog.js';
 import { LogDirectory } from './log-directory.js';
 import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
 import { openLogAtStart, readLogAtStart } from './log-opening.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
 import { namesPosition, needsConversion, type ReceivedSnapshot } from './received-base.js';
+import { LogRecovery } from './recovery/log-recovery.js';
 import type { RewriteMode } from './rewrite.js';
 import { Rewrites, type RewrittenLog } from './rewrites.js';
 import { EMPTY_LOG, type LogEnd } from './position-marks.js';
@@ -61,7 +62,10 @@ export class Aof implements RewrittenLog {
   private state: State = 'off';
   /** The log is being written from the snapshot that the server has loaded at its start. */
   private isFromSnapshot = false;
+  /** The log is being written from memory, because an fsync of the former one has failed. */
+  private isReplacing = false;
   private log: AppendLog | null = null;
+  private closingLogs = 0;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
   private problem: string | null = null;
@@ -237,6 +241,15 @@ export class Aof implements RewrittenLog {
    * dataset in the replication stream (null if the log does not say it)
    */
   loadAtStart(done: (problem: string | null, position: StreamPosition | null) => void): void {
+    this.recover((problem) => (problem === null ? this.loadAndOpen(done) : done(problem, null)));
+  }
+
+  /** Repairs what a crash has left. It precedes anything else that reads the files. @param done gets the problem, or null */
+  recover(done: (problem: string | null) => void): void {
+    new LogRecovery(this.server, this.directory, this.loading).run(done);
+  }
+
+  private loadAndOpen(done: (problem: string | null, position: StreamPosition | null) => void): void {
     const startedAtMs = this.server.platform.clock.monotonicMs();
     try {
       readLogAtStart(this.server, this.directory);
@@ -375,10 +388,12 @@ export class Aof implements RewrittenLog {
 
   switchTo(handle: FileHandle, mode: RewriteMode): boolean {
     const isMarked = this.snapshots.filePosition() !== null;
-    if (mode === 'begin') this.attach(handle, 0, { ...EMPTY_LOG, isMarked });
-    else if (this.log?.switchTo(handle, isMarked) !== true) return false;
     // The first increment of a log enters the manifest together with its base.
-    this.noteIncrement(this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0));
+    const sequence = this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0);
+    const file = { handle, sequence, sizeBytes: 0, syncedBytes: 0 };
+    if (mode === 'begin') this.attach(file, { ...EMPTY_LOG, isMarked });
+    else if (this.log?.switchTo(file, isMarked) !== true) return false;
+    this.noteIncrement(sequence);
     this.measure();
     return true;
   }
@@ -386,8 +401,8 @@ export class Aof implements RewrittenLog {
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void {
     this.measure();
     if (succeeded) {
-      if (mode !== 'base only') this.log?.noteNewBase();
-      if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
+      if (mode === 'begin' && this.state === 'starting' && this.log?.hasFailedToSync === false)
+        this.complete();
       if (mode === 'begin' && this.state === 'on') {
         this.endFromSnapshot();
         this.unloaded.noteLogUsed();
@@ -405,6 +420,30 @@ export class Aof implements RewrittenLog {
       }
     }
     this.report();
+    for (const listener of this.durableListeners) listener();
+  }
+
+  /** The first base is in place. */
+  private complete(): void {
+    const { directory, server } = this;
+    this.state = 'on';
+    if (!this.isReplacing) return;
+    this.isReplacing = false;
+    this.setProblem(null);
+    server.log.warning('The AOF has been replaced. The server can write again.');
+    directory.forgetCrash((error) => {
+      if (error !== null) server.log.warning(`Can't clean up ${directory.path}: ${systemErrorText(error)}`);
+    });
+  }
+
+  /** Writes a new log from memory. Until it is complete a restart would load the former one, so writes are refused. */
+  private replace(problem: string): void {
+    this.isReplacing ||= this.state === 'on';
+    this.rewrites.abort();
+    this.closeLog();
+    this.state = 'starting';
+    this.setProblem(this.isReplacing ? problem : null);
+    this.rewrites.schedule();
     for (const listener of this.durableListeners) listener();
   }
 
@@ -450,6 +489,7 @@ export class Aof implements RewrittenLog {
     }
     this.closeLog();
     this.state = 'off';
+    this.isReplacing = false;
     this.rewrites.unschedule();
     this.endFromSnapshot();
     this.setProblem(null);
@@ -458,19 +498,23 @@ export class Aof implements RewrittenLog {
     return null;
   }
 
-  private attach(handle: FileHandle, fileBytes: number, end: LogEnd): void {
+  private attach(file: OpenIncrement, end: LogEnd): void {
     const { server } = this;
     const log = new AppendLog(
       server,
-      handle,
-      fileBytes,
+      this.directory,
+      file,
       {
         // A suspended command counts as executed in the stream, but it is not in the log yet.
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
         backlog: this.backlog,
         maySkipSync: () => this.maySkipSync,
+        mayUseJournal: () => this.state === 'on' && this.closingLogs === 0,
         onProblem: (problem) => {
-          if (this.log === log) this.setProblem(problem);
+          if (this.log === log && (problem !== null || !this.isReplacing)) this.setProblem(problem);
+        },
+        onSyncFailed: (problem) => {
+          if (this.log === log) this.replace(problem);
         },
         onDurable: () => {
           for (const listener of this.durableListeners) listener();
@@ -492,8 +536,11 @@ export class Aof implements RewrittenLog {
     this.log = null;
     this.watermark.onClosed();
     for (const listener of this.openListeners) listener();
+    this.closingLogs++;
     log.close((error) => {
-      if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
+      this.closingLogs--;
+      if (error !== null && !log.hasFailedToSync)
+        server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
       done?.(error && systemErrorText(error));
     });
   }
@@ -530,8 +577,10 @@ export class Aof implements RewrittenLog {
     const { directory } = this;
     const { manifest } = directory;
     const current = manifest.increments.at(-1);
-    this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), end);
-    this.noteIncrement(manifest.incrementSequence);
+    const sizeBytes = current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0);
+    const sequence = current?.sequence ?? manifest.incrementSequence;
+    this.attach({ handle, sequence, sizeBytes, syncedBytes: sizeBytes }, end);
+    this.noteIncrement(sequence);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);
@@ -584,7 +633,7 @@ export class Aof implements RewrittenLog {
   /** Makes the log durable when the server shuts down. */
   private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
     const { server, log } = this;
-    if (this.state === 'starting' && !this.isFromSnapshot) {
+    if (this.state === 'starting' && !this.isFromSnapshot && !this.isReplacing) {
       if (!force) {
         server.log.warning("Writing initial AOF, can't exit.");
         return done(false);

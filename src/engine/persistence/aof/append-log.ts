@@ -2,14 +2,15 @@
  * Appends to the last file of an append-only log. Collects the commands that are propagated, writes them to the
  * operating system before the clients get their replies, and makes them durable as `appendfsync` says:
  *
- * - `always`: replies wait for an fsync. One fsync covers all writes before it. The event loop goes on, and commands
+ * - `always`: replies wait for an fsync, usually of the journal (journal/journal.ts). One fsync covers all writes before it. The event loop goes on, and commands
  *   that arrive during an fsync wait for the next one.
  * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two
  *   seconds. A server of a durable group postpones only for an earlier file, because it acknowledges only what outlives its process.
  * - `no`: the operating system decides.
  *
  * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
- * because it could never reply again. A partial write is cut off before the next one.
+ * because it could never reply again. A partial write is cut off before the next one. After a failed fsync this log takes nothing more,
+ * and its owner replaces it (recovery/failed-syncs.ts).
  *
  * Each write ends with a mark of the position in the replication stream (position-marks.ts), or with a checksum alone (file-checksums.ts).
  *
@@ -22,6 +23,8 @@ import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { CommandBuffer } from './command-buffer.js';
+import { Journal } from './journal/journal.js';
+import type { LogDirectory } from './log-directory.js';
 import type { LogBacklog } from './log-backlog.js';
 import { continues, type LogEnd } from './position-marks.js';
 
@@ -41,10 +44,21 @@ export interface AppendLogOwner {
   readonly backlog: LogBacklog | null;
   /** Whether an fsync may be left out now (`no-appendfsync-on-rewrite`). */
   readonly maySkipSync: () => boolean;
-  /** Writing or syncing failed (the text of the error), or both succeed again (null). */
+  /** Whether a restart would load this log, and no earlier log still has the files of the journal. */
+  readonly mayUseJournal: () => boolean;
+  /** Writing failed (the text of the error), or succeeds again (null). */
   onProblem(problem: string | null): void;
+  onSyncFailed(problem: string): void;
   /** More of the log is durable. */
   onDurable(): void;
+}
+
+export interface OpenIncrement {
+  readonly handle: FileHandle;
+  readonly sequence: number;
+  /** The bytes that are written to the operating system, and those that an fsync of this file has covered. */
+  sizeBytes: number;
+  syncedBytes: number;
 }
 
 export class AppendLog implements PropagationSink {
@@ -52,9 +66,8 @@ export class AppendLog implements PropagationSink {
   private readonly buffer: CommandBuffer;
   private backlog: LogBacklog | null;
   /** Files from before {@link switchTo} that are not durable yet. */
-  private readonly earlierFiles: FileHandle[] = [];
-  /** Bytes in the current file. */
-  private fileBytes: number;
+  private readonly earlierFiles: OpenIncrement[] = [];
+  private readonly journal: Journal;
   /** The positions up to which the log is written to the operating system, and durable. */
   private written: number;
   private durable: number;
@@ -68,37 +81,42 @@ export class AppendLog implements PropagationSink {
   lastCommandPosition = 0;
   /** See {@link requestSync}. */
   private requestedPosition = 0;
+  /** The fsyncs that further writes may have to wait for. A checkpoint of the journal is not one of them. */
   private syncsRunning = 0;
+  private isCheckpointing = false;
+  /** The calls of {@link flushAndSync} that have not ended. The journal stays closed meanwhile. */
+  private completions = 0;
+  /** The end of the write that the journal is syncing. */
+  private journaled = 0;
+  private journaledOffset = 0;
+  private journaledMark: StreamPosition | null = null;
   private lastSyncMs: number;
   private postponedSinceMs = -1;
   /** Whether the end of the file may hold part of a write that failed. */
   private isTorn = false;
   private isRepairing = false;
   private writeProblem: string | null = null;
-  private syncProblem: string | null = null;
   private lastWarningMs = -Infinity;
   private hasFailedToRepair = false;
   private lastMarkMs = -Infinity;
   private isClosed = false;
   isMarkRequested = false;
-  /** The kernel may have dropped the bytes of a failed fsync, although later ones succeed. */
-  hasFailedToSync = false;
-  private hasCurrentFileFailed = false;
+  private syncError: Error | null = null;
   /** DEBUG AOF-FLUSH-SLEEP: for tests of a slow disk. */
   flushDelayMs = 0;
 
-  /** @param handle an open file of `fileBytes` bytes, to which the log appends */
+  /** @param file durable as it is */
   constructor(
     private readonly server: Server,
-    private handle: FileHandle,
-    fileBytes: number,
+    private readonly directory: LogDirectory,
+    private file: OpenIncrement,
     private readonly owner: AppendLogOwner,
     end: LogEnd,
   ) {
     this.buffer = new CommandBuffer(end);
     this.backlog = owner.backlog;
     this.backlog?.onOpened(end.index);
-    this.fileBytes = fileBytes;
+    this.journal = new Journal(server, directory, (isDurable) => this.afterJournalSync(isDurable));
     this.written = server.logPosition;
     this.durable = server.logPosition;
     this.writtenOffset = server.replicationOffset;
@@ -106,9 +124,13 @@ export class AppendLog implements PropagationSink {
     this.lastSyncMs = server.nowMs;
   }
 
+  get hasFailedToSync(): boolean {
+    return this.syncError !== null;
+  }
+
   /** Bytes in the current file, with those that are about to be written. */
   get sizeBytes(): number {
-    return this.fileBytes + this.buffer.length;
+    return this.file.sizeBytes + this.buffer.length;
   }
 
   /** Bytes that are not written yet: the output of this turn, and more while writing is postponed. */
@@ -125,10 +147,10 @@ export class AppendLog implements PropagationSink {
     return this.durable;
   }
 
-  /** The durable bytes of the current file; null unless all earlier files are durable too. */
+  /** The bytes of the current file that a start would find after a power failure; null unless all earlier files are durable too. */
   get syncedFileBytes(): number | null {
     if (this.earlierFiles.length > 0 || this.hasFailedToSync) return null;
-    return Math.max(0, this.fileBytes - (this.written - this.durable));
+    return Math.max(0, this.file.sizeBytes - (this.written - this.durable));
   }
 
   /** The replication offset up to which everything is durable. */
@@ -159,20 +181,12 @@ export class AppendLog implements PropagationSink {
     this.syncIfDue();
   }
 
-  /** A rewrite has replaced all files before the current one. */
-  noteNewBase(): void {
-    this.hasFailedToSync = this.hasCurrentFileFailed;
-  }
-
   private get isSynced(): boolean {
     return this.durable === this.server.logPosition;
   }
 
-  /** After a failure a request waits for the periodic fsync, because immediate retries would spin. */
   private get isSyncAwaited(): boolean {
-    const isRequested =
-      this.durable < Math.min(this.requestedPosition, this.written) && this.syncProblem === null;
-    return isRequested || this.server.heldReplies.awaitsLog;
+    return this.durable < Math.min(this.requestedPosition, this.written) || this.server.heldReplies.awaitsLog;
   }
 
   private get policy(): 'always' | 'everysec' | 'no' {
@@ -207,8 +221,9 @@ export class AppendLog implements PropagationSink {
     if (this.server.steadyNowMs - this.lastMarkMs >= MARK_INTERVAL_MS) this.mark();
     if (this.buffer.length > 0) this.flush();
     else if (!this.isSynced) this.syncIfDue();
+    if (this.isSyncIntervalOver) this.checkpoint();
     const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
-    if (this.syncsRunning > 0) logStall.noteRunning(steadyNowMs);
+    if (this.syncsRunning > 0 || this.isCheckpointing) logStall.noteRunning(steadyNowMs);
     if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress || this.awaitsEarlierFile))
       logStall.noteWaiting(steadyNowMs);
     this.buffer.shrink();
@@ -219,12 +234,10 @@ export class AppendLog implements PropagationSink {
    * Continues the log in another file. The old file becomes durable before the new one.
    * @returns false when the old file could not take the bytes that belong in it; then nothing has changed
    */
-  switchTo(handle: FileHandle, isBaseMarked: boolean): boolean {
-    if (this.isHeldBack || !this.write()) return false;
-    this.earlierFiles.push(this.handle);
-    this.handle = handle;
-    this.fileBytes = 0;
-    this.hasCurrentFileFailed = false;
+  switchTo(file: OpenIncrement, isBaseMarked: boolean): boolean {
+    if (!this.write()) return false;
+    this.earlierFiles.push(this.file);
+    this.file = file;
     this.buffer.beginFile(isBaseMarked);
     // The first mark repeats the index of the backlog, which a restart could not find in the replaced files.
     this.lastMarkMs = -Infinity;
@@ -232,14 +245,19 @@ export class AppendLog implements PropagationSink {
     return true;
   }
 
-  /** Writes everything. `done` is called when it is durable. */
+  /** Writes everything. `done` is called when it is durable without the journal, which is removed. */
   flushAndSync(done: (error: Error | null) => void): void {
     this.mark();
     if (!this.write()) {
-      done(new Error('the log could not be written'));
+      done(this.syncError ?? new Error('the log could not be written'));
       return;
     }
-    this.startSync(done);
+    const end = (error: Error | null): void => {
+      this.completions--;
+      done(error);
+    };
+    this.completions++;
+    this.startSync((error) => (error === null ? this.journal.close(end) : end(error)));
   }
 
   /** Writes everything, makes it durable and closes the file. Nothing may be appended afterwards. */
@@ -247,8 +265,9 @@ export class AppendLog implements PropagationSink {
     this.flushAndSync((error) => {
       this.isClosed = true;
       this.report();
-      for (const file of this.earlierFiles) file.close(() => undefined);
-      this.handle.close(() => done(error));
+      this.journal.close(() => undefined);
+      for (const { handle } of this.earlierFiles) handle.close(() => undefined);
+      this.file.handle.close(() => done(error));
     });
     this.backlog?.onClosed();
     this.backlog = null;
@@ -256,20 +275,11 @@ export class AppendLog implements PropagationSink {
 
   private flush(): void {
     const { server, policy } = this;
-    const skipsSync = this.owner.maySkipSync();
-    if (policy === 'always' && !skipsSync) server.heldReplies.waitFor(server.logPosition);
-    if (this.isHeldBack) return this.syncIfDue();
+    const syncsEachWrite = policy === 'always' && !this.owner.maySkipSync();
+    if (syncsEachWrite) server.heldReplies.waitFor(server.logPosition);
     if (this.buffer.length === 0 || this.mustWait()) return;
     this.postponedSinceMs = -1;
-    if (this.write()) this.syncIfDue();
-  }
-
-  /**
-   * Whether an earlier file could not be made durable. Nothing is written to the current file until it is, because a
-   * power failure could otherwise lose the earlier file and keep the later one. Clients are refused writes meanwhile.
-   */
-  private get isHeldBack(): boolean {
-    return this.earlierFiles.length > 0 && this.syncProblem !== null;
+    if (this.write(syncsEachWrite)) this.syncIfDue();
   }
 
   /** A gap between two files would not show in the position after it, and a durable group relies on that position. */
@@ -303,8 +313,9 @@ export class AppendLog implements PropagationSink {
    * Writes the buffer to the operating system. After a failure it returns false and keeps the buffer for the next
    * attempt.
    */
-  private write(): boolean {
-    const { buffer, server } = this;
+  private write(mayUseJournal = false): boolean {
+    const { buffer, server, file } = this;
+    if (this.syncError !== null) return false;
     if (this.isTorn) {
       this.repair();
       return false;
@@ -314,13 +325,15 @@ export class AppendLog implements PropagationSink {
     this.mark();
     if (server.config.values['aof-checksum']) this.seal();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
+    // The disk works on the journal while the file is written.
+    if (mayUseJournal) this.copyToJournal();
     try {
-      buffer.writeTo(this.handle);
+      buffer.writeTo(file.handle);
     } catch (error) {
       this.writeFailed(error);
       return false;
     }
-    this.fileBytes += buffer.length;
+    file.sizeBytes += buffer.length;
     this.written += buffer.length;
     this.writtenOffset = server.replicationOffset;
     this.writtenMark = buffer.lastMark;
@@ -329,9 +342,29 @@ export class AppendLog implements PropagationSink {
     if (this.writeProblem !== null) {
       server.log.warning('AOF write error looks solved. The server can write again.');
       this.writeProblem = null;
-      this.owner.onProblem(this.syncProblem);
+      this.owner.onProblem(null);
     }
     return true;
+  }
+
+  /** The first write to a file is synced there, so that the journal's checksum of the file's beginning identifies it. */
+  private copyToJournal(): void {
+    const { buffer, file, written } = this;
+    const followsDurable = this.durable === written && file.sizeBytes > 0 && this.earlierFiles.length === 0;
+    if (!followsDurable || this.completions > 0 || !this.owner.mayUseJournal()) return;
+    if (!this.journal.append(file.sequence, file.sizeBytes, written, buffer)) return;
+    this.syncsRunning++;
+    this.journaled = written + buffer.length;
+    this.journaledOffset = this.server.replicationOffset;
+    this.journaledMark = buffer.lastMark;
+  }
+
+  private afterJournalSync(isDurable: boolean): void {
+    this.syncsRunning--;
+    if (isDurable) this.becameDurable(this.journaled, this.journaledOffset, this.journaledMark);
+    this.server.logStall.noteProgress();
+    if (this.journal.needsCheckpoint) this.checkpoint();
+    this.continueAfterSync();
   }
 
   /** Notes the present position in the stream, if the log does not end with it already. */
@@ -386,7 +419,7 @@ export class AppendLog implements PropagationSink {
   private repair(): void {
     if (this.isRepairing) return;
     this.isRepairing = true;
-    this.handle.truncate(this.fileBytes, (error) => {
+    this.file.handle.truncate(this.file.sizeBytes, (error) => {
       this.isRepairing = false;
       if (error === null) this.isTorn = false;
       else if (!this.hasFailedToRepair)
@@ -397,47 +430,75 @@ export class AppendLog implements PropagationSink {
     });
   }
 
+  private get isSyncIntervalOver(): boolean {
+    return Math.abs(this.server.nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS;
+  }
+
   private syncIfDue(): void {
-    const { policy, server } = this;
-    if (this.syncsRunning > 0) return;
-    const isPeriodic = policy === 'everysec' || this.isHeldBack;
-    const isDue =
-      policy === 'always' || (isPeriodic && Math.abs(server.nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS);
-    const isWanted = this.isSyncAwaited || (isDue && !this.owner.maySkipSync());
-    if (isWanted) this.startSync(() => undefined);
+    const { policy } = this;
+    if (this.syncsRunning > 0 || this.syncError !== null) return;
+    const isDue = policy === 'always' || (policy === 'everysec' && this.isSyncIntervalOver);
+    if (this.isSyncAwaited || (isDue && !this.owner.maySkipSync())) this.startSync(() => undefined);
+  }
+
+  /** Syncs what only the journal has made durable, so that its space can be reused. */
+  private checkpoint(): void {
+    if (this.isCheckpointing || this.isClosed || this.syncError !== null || this.journal.isCovered) return;
+    this.isCheckpointing = true;
+    this.syncFiles([...this.earlierFiles, this.file], () => {
+      this.isCheckpointing = false;
+      this.server.logStall.noteProgress();
+    });
   }
 
   private startSync(
     done: (error: Error | null) => void,
-    files: readonly FileHandle[] = [...this.earlierFiles, this.handle],
+    files: readonly OpenIncrement[] = [...this.earlierFiles, this.file],
   ): void {
-    const { server, written, writtenOffset, writtenMark } = this;
-    this.lastSyncMs = server.platform.clock.nowMs();
     this.syncsRunning++;
-    this.syncInOrder(files, (error) => {
+    this.syncFiles(files, (error) => {
       this.syncsRunning--;
-      if (error === null) this.becameDurable(written, writtenOffset, writtenMark);
-      else this.syncFailed(error);
-      server.logStall.noteProgress();
+      this.server.logStall.noteProgress();
       done(error);
-      if (this.isClosed) return;
-      if (this.buffer.length > 0) this.flush();
-      else if (!this.isSynced && this.isSyncAwaited) this.syncIfDue();
+      this.continueAfterSync();
+    });
+  }
+
+  private continueAfterSync(): void {
+    if (this.isClosed) return;
+    if (this.buffer.length > 0) this.flush();
+    else if (!this.isSynced && this.isSyncAwaited) this.syncIfDue();
+  }
+
+  private syncFiles(files: readonly OpenIncrement[], done: (error: Error | null) => void): void {
+    const { server, journal, written, writtenOffset, writtenMark } = this;
+    this.lastSyncMs = server.platform.clock.nowMs();
+    journal.beginCheckpoint();
+    this.syncInOrder(files, (error) => {
+      if (error === null) {
+        journal.endCheckpoint(written);
+        this.becameDurable(written, writtenOffset, writtenMark);
+      }
+      done(error);
     });
   }
 
   /** Makes the files durable one after the other, so that a power failure leaves no gap between them. */
-  private syncInOrder(files: readonly FileHandle[], done: (error: Error | null) => void): void {
-    const { earlierFiles, handle } = this;
-    const next = files.findIndex((file) => file === handle || earlierFiles.includes(file));
-    if (next === -1) return done(null);
+  private syncInOrder(files: readonly OpenIncrement[], done: (error: Error | null) => void): void {
+    const { earlierFiles } = this;
+    const next = files.findIndex((file) => file === this.file || earlierFiles.includes(file));
+    if (next === -1 || this.syncError !== null) return done(this.syncError);
     const file = files[next];
-    file.sync((error) => {
-      if (error !== null) return done(error);
+    const { sizeBytes } = file;
+    file.handle.sync((error) => {
+      if (this.syncError !== null) return done(this.syncError);
+      if (error !== null) return this.syncFailed(file, error, done);
+      file.syncedBytes = sizeBytes;
       const place = earlierFiles.indexOf(file);
-      if (place !== -1) {
+      // An fsync from before the switch has not covered the whole file.
+      if (place !== -1 && sizeBytes === file.sizeBytes) {
         earlierFiles.splice(place, 1);
-        file.close(() => undefined);
+        file.handle.close(() => undefined);
       }
       this.syncInOrder(files.slice(next + 1), done);
     });
@@ -447,29 +508,27 @@ export class AppendLog implements PropagationSink {
     if (position >= this.durable) this.syncedMark = mark;
     this.durable = Math.max(this.durable, position);
     this.durableOffset = Math.max(this.durableOffset, offset);
-    if (this.syncProblem !== null) {
-      this.syncProblem = null;
-      this.owner.onProblem(this.writeProblem);
-    }
     this.server.heldReplies.advance(position);
     this.owner.onDurable();
   }
 
-  private syncFailed(error: Error): void {
+  private syncFailed(file: OpenIncrement, error: Error, done: (error: Error) => void): void {
     const { server } = this;
     const text = systemErrorText(error);
-    if (this.policy === 'always' || server.heldReplies.awaitsLog) {
-      // The waiting replies are never sent, because it is unknown which of these writes are on disk.
-      server.log.warning(
-        `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${text}. Exiting...`,
-      );
-      server.exitAtDiskError();
-      return;
-    }
-    server.log.warning(`Fail to fsync the AOF file: ${text}`);
-    this.syncProblem = text;
-    this.hasFailedToSync = this.hasCurrentFileFailed = true;
+    this.syncError = error;
     this.owner.onProblem(text);
+    this.directory.failedSyncs.record(file.sequence, file.syncedBytes, () => {
+      if (this.policy === 'always' || server.heldReplies.awaitsLog) {
+        // The waiting replies are never sent, because it is unknown which of these writes are on disk.
+        server.log.warning(
+          `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${text}. Exiting...`,
+        );
+        return server.exitAtDiskError();
+      }
+      server.log.warning(`Fail to fsync the AOF file: ${text}`);
+      this.owner.onSyncFailed(text);
+      done(error);
+    });
   }
 
   private report(): void {

@@ -11,6 +11,7 @@ import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
+import type { PendingWrite } from './journal/records.js';
 import type { ByteRun, LogSection } from './log-backlog.js';
 import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
 import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
@@ -26,7 +27,7 @@ interface HeldCommand extends HeldRange {
   readonly at: number;
 }
 
-export class CommandBuffer implements LogSection {
+export class CommandBuffer implements LogSection, PendingWrite {
   bytes = allocateBytes(INITIAL_BYTES);
   sectionStart = 0;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
@@ -49,12 +50,14 @@ export class CommandBuffer implements LogSection {
   private namesPosition: boolean;
   /** The checksum of the present file up to `checkedBytes` of the buffer. */
   private checksum: number;
+  /** The checksum of the present file without the buffer. */
+  startChecksum: number;
   private checkedBytes = 0;
   private checkedHeld = 0;
 
   constructor({ isMarked, checksum }: LogEnd) {
     this.namesPosition = isMarked;
-    this.checksum = checksum;
+    this.checksum = this.startChecksum = checksum;
   }
 
   get length(): number {
@@ -75,6 +78,12 @@ export class CommandBuffer implements LogSection {
 
   get sectionChecksum(): number {
     return extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.sectionStart);
+  }
+
+  /** Only when the buffer is about to be written. */
+  get endChecksum(): number {
+    this.updateChecksum();
+    return this.checksum;
   }
 
   /** @param databaseIndex -1 for MULTI and EXEC, which need no SELECT */
@@ -147,7 +156,7 @@ export class CommandBuffer implements LogSection {
     this.namesPosition ||= isBaseMarked;
     this.selected = NO_DATABASE;
     this.lastMark = null;
-    this.checksum = EMPTY_CHECKSUM;
+    this.checksum = this.startChecksum = EMPTY_CHECKSUM;
     this.endsWithMark = false;
   }
 
@@ -160,9 +169,15 @@ export class CommandBuffer implements LogSection {
     );
   }
 
+  copyTo(target: Buffer, targetStart: number): void {
+    if (this.heldBytes === 0) return copyBytes(this.bytes, 0, target, targetStart, this.used);
+    let at = targetStart;
+    for (const { bytes, start, end } of this.runsFrom(0, 0)) at += bytes.copy(target, at, start, end);
+  }
+
   clear(): void {
     if (this.used > this.capacity / 8) this.idleChecks = 0;
-    this.updateChecksum();
+    this.startChecksum = this.endChecksum;
     this.used = 0;
     this.sectionStart = 0;
     this.checkedBytes = 0;

@@ -7,9 +7,11 @@
  */
 import type { ServerConfig } from '../../../base/config/server-config.js';
 import type { Disk, FileHandle } from '../../../base/platform/platform.js';
+import { isSystemError } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
+import { removeJournal } from './journal/files.js';
 import {
   EMPTY_MANIFEST,
   filesToLoad,
@@ -21,6 +23,7 @@ import {
   type LogFile,
   type Manifest,
 } from './manifest.js';
+import { FailedSyncs } from './recovery/failed-syncs.js';
 import { WatermarkFile } from './watermark.js';
 
 type Done = (error: Error | null) => void;
@@ -34,6 +37,7 @@ export class LogDirectory {
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier: () => void = () => undefined;
   readonly watermark: WatermarkFile;
+  readonly failedSyncs: FailedSyncs;
   private current: Manifest = EMPTY_MANIFEST;
   /** Whether the files are those of this process's dataset, or may be replaced. */
   isOwn = false;
@@ -48,6 +52,7 @@ export class LogDirectory {
     private readonly locks: FileLocks,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
+    this.failedSyncs = new FailedSyncs(disk, () => this.manifestPath);
   }
 
   /** The manifest that the directory has. */
@@ -192,22 +197,34 @@ export class LogDirectory {
     });
   }
 
+  /** Removes the journal and the markers of failed fsyncs. The files that the manifest names must be complete and durable without them. */
+  forgetCrash(done: Done): void {
+    try {
+      for (const { markerPath } of this.failedSyncs.list()) this.disk.unlinkSync(markerPath);
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return done(error);
+    }
+    removeJournal(this.disk, this.manifestPath, done);
+  }
+
   /** Cuts a file that is not open, durably. */
   truncate(path: string, sizeBytes: number, done: Done): void {
-    this.watermark.remove((error) =>
-      error === null ? this.truncateFile(path, sizeBytes, done) : done(error),
+    const cut: Done = (error) => (error === null ? this.truncateFile(path, sizeBytes, done) : done(error));
+    removeJournal(this.disk, this.manifestPath, (error) =>
+      error === null ? this.watermark.remove(cut) : done(error),
     );
   }
 
   private truncateFile(path: string, sizeBytes: number, done: Done): void {
+    const increment = this.current.increments.find(({ name }) => this.pathOf(name) === path);
     this.disk.open(path, 'append', (openError, handle) => {
       if (handle === null) return done(openError);
       let problem: Error | null = null;
       handle.truncate(sizeBytes, (error) => (problem = error));
-      handle.sync((error) => {
-        problem ??= error;
-        handle.close(() => done(problem));
-      });
+      const close: Done = (error) => handle.close(() => done(problem ?? error));
+      if (increment === undefined) handle.sync(close);
+      else this.failedSyncs.sync(handle, increment.sequence, close);
     });
   }
 
@@ -223,10 +240,10 @@ export class LogDirectory {
       if (--remaining === 0) done(problem);
     };
     if (remaining === 0) return done(null);
-    for (const { name } of files) {
+    for (const { name, sequence } of files) {
       this.disk.open(this.pathOf(name), 'append', (openError, file) => {
         if (file === null) return finished(openError);
-        file.sync((error) => file.close(() => finished(error)));
+        this.failedSyncs.sync(file, sequence, (error) => file.close(() => finished(error)));
       });
     }
   }

@@ -43,6 +43,9 @@ export function openLogAtStart(
   let { manifest } = directory;
   try {
     directory.make();
+    const failures = directory.failedSyncs.list();
+    if (manifest.increments.some(({ sequence }) => failures.some((each) => each.sequence === sequence)))
+      return done("Can't fsync the AOF files: an earlier fsync has failed", null);
     if (isEmptyManifest(manifest)) {
       manifest = withBase(manifest, makeEmptyBase(server, directory, snapshots, manifest), 0);
     }
@@ -65,7 +68,7 @@ export function openLogAtStart(
       );
     };
     directory.syncFiles(manifest.increments.slice(0, -1), (syncError) =>
-      syncError === null ? handle.sync(save) : save(syncError),
+      syncError === null ? directory.failedSyncs.sync(handle, increment.sequence, save) : save(syncError),
     );
   });
 }

@@ -125,8 +125,10 @@ export class Rewrites {
     if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
-      // A copy does not count in its durable group until it has a log.
-      const isUrgent = this.log.rewriteMode === 'begin' && config.values['min-replicas-to-acknowledge'] > 0;
+      // A copy does not count in its durable group until it has a log, and a failed log refuses writes.
+      const isUrgent =
+        this.log.rewriteMode === 'begin' &&
+        (config.values['min-replicas-to-acknowledge'] > 0 || !status.aofLastWriteOk);
       if (!this.limit.holds(failures, nowMs, isUrgent)) this.begin();
       return;
     }

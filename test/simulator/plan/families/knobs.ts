@@ -36,6 +36,8 @@ const RANGES: Readonly<Record<KnobName, readonly [least: number, most: number]>>
   clientEarlyFlushBytes: [8, 4 * KIB],
   clientReadAheadBytes: [16, 4 * KIB],
   clientQueuedReadAheadBytes: [16, KIB],
+  journalWriteBytes: [64, 8 * KIB],
+  journalCheckpointBytes: [4 * KIB, 64 * KIB],
   streamWindowBytes: [4 * KIB, 64 * KIB],
   streamBatchBytes: [1, KIB],
   streamPieceBytes: [64, 4 * KIB],

@@ -250,9 +250,11 @@ describe('an increment that cannot be synced when the next one begins', () => {
     expect(restarted.call('GET', 'c')).toBeNull();
   });
 
-  it('the increment is synced later, and the log continues', () => {
+  it('the increment is replaced, and the log continues', () => {
     const { server, endOfFault } = between();
     endOfFault();
+    server.call('CONFIG', 'SET', 'rdb-key-save-delay', '0');
+    world.advance(100_000);
     world.advance(3000);
     expect(server.call('SET', 'c', '3')).toBe('OK');
     world.advance(3000);

@@ -1,0 +1,23 @@
+/** The two files of the journal, beside the manifest. They exist only while a server runs, and after its crash. */
+import { dirname } from 'node:path';
+import type { Disk } from '../../../../base/platform/platform.js';
+import { isSystemError } from '../../../../base/platform/system-errors.js';
+
+export function segmentPaths(manifestPath: string): string[] {
+  return ['a', 'b'].map((letter) => `${manifestPath.replace(/\.manifest$/, '')}.journal-${letter}`);
+}
+
+export function presentSegments(disk: Disk, manifestPath: string): string[] {
+  return segmentPaths(manifestPath).filter((path) => disk.statusSync(path) !== null);
+}
+
+/** Removes them durably. */
+export function removeJournal(disk: Disk, manifestPath: string, done: (error: Error | null) => void): void {
+  try {
+    for (const path of presentSegments(disk, manifestPath)) disk.unlinkSync(path);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return done(error);
+  }
+  disk.syncDirectory(dirname(manifestPath), done);
+}

@@ -1,0 +1,165 @@
+/**
+ * Makes `appendfsync always` cheap. An append changes a file's size, so its fsync also commits the file system's metadata. An overwrite
+ * does not. So each write to the AOF is copied into a file that is reused, and replies wait only for the fsync of that copy.
+ *
+ * **Each durable write is in the synced part of the AOF, or in a segment.** The two segments take turns. A *checkpoint* is an fsync of the
+ * AOF: at its start the other segment takes over, and after its end the former one may be overwritten. A segment grows to the writes
+ * between two checkpoints, so an idle server needs no space. recovery/ completes the AOF after a power failure.
+ *
+ * The journal is an optimization: whenever it does not take a write, the AOF itself is synced.
+ */
+import type { FileHandle } from '../../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
+import { allocateBytes, NO_BYTES } from '../../../../base/resp/byte-ranges.js';
+import type { Server } from '../../../server/server.js';
+import type { LogDirectory } from '../log-directory.js';
+import { removeJournal, segmentPaths } from './files.js';
+import { BLOCK_BYTES, encodeRecord, LAP_BYTES, recordBytes, type PendingWrite } from './records.js';
+
+/** A segment grows by its size, up to this. The fsync after each step is as slow as that of an append. */
+const LARGEST_GROWTH_BYTES = 256 * 1024;
+/** After an error the journal is left alone for this time. */
+const RETRY_MS = 30_000;
+const ZEROS = Buffer.alloc(BLOCK_BYTES);
+
+interface Segment {
+  readonly handle: FileHandle;
+  sizeBytes: number;
+  usedBytes: number;
+  /** The position of the log after its last record. */
+  endPosition: number;
+}
+
+export class Journal {
+  /** The segment that is being written comes first. Empty while there are no files. */
+  private segments: Segment[] = [];
+  /** The names of the files are durable, and no operation on them has failed. */
+  private isUsable = false;
+  private retryAtMs = -Infinity;
+  private checkpointPosition = 0;
+  private record = NO_BYTES;
+
+  /** @param onSynced the last write is durable, or else needs an fsync of the AOF */
+  constructor(
+    private readonly server: Server,
+    private readonly directory: LogDirectory,
+    private readonly onSynced: (isDurable: boolean) => void,
+  ) {}
+
+  get needsCheckpoint(): boolean {
+    return this.isUsable && this.segments[0].usedBytes >= this.server.knobs.journalCheckpointBytes;
+  }
+
+  /**
+   * Copies a write, and begins its fsync. All earlier writes must be durable. Returns false if the AOF must be synced instead.
+   * @param position that of the log before the write
+   */
+  append(sequence: number, offset: number, position: number, write: PendingWrite): boolean {
+    const { knobs, platform } = this.server;
+    if (write.length > knobs.journalWriteBytes) return false;
+    if (!this.isUsable) {
+      this.prepare();
+      return false;
+    }
+    const segment = this.segments[0];
+    if (segment.usedBytes >= 2 * knobs.journalCheckpointBytes) return false;
+    const { record } = this;
+    const length = recordBytes(write.length);
+    if (segment.usedBytes === 0) record.write(platform.random.hex(2 * LAP_BYTES), 'hex');
+    encodeRecord(record, sequence, offset, write);
+    try {
+      segment.handle.seek(segment.usedBytes);
+      segment.handle.writeSync(record, length);
+      segment.usedBytes += length;
+      if (segment.usedBytes > segment.sizeBytes) grow(segment);
+    } catch (error) {
+      this.fail(error);
+      return false;
+    }
+    segment.endPosition = position + write.length;
+    segment.handle.sync(this.afterSync);
+    return true;
+  }
+
+  /** An fsync of the AOF begins, which covers all records so far. */
+  beginCheckpoint(): void {
+    const { segments } = this;
+    if (!this.isUsable || segments[0].usedBytes === 0) return;
+    if (segments[1].endPosition > this.checkpointPosition) return;
+    segments.reverse();
+    segments[0].usedBytes = 0;
+  }
+
+  /** The AOF itself is durable up to this position of the log. */
+  endCheckpoint(position: number): void {
+    this.checkpointPosition = Math.max(this.checkpointPosition, position);
+  }
+
+  /** Closes the files, and removes them durably if the AOF has all their records. */
+  close(done: (error: Error | null) => void): void {
+    const isObsolete = this.segments.length > 0 && this.isCovered;
+    this.closeFiles();
+    if (isObsolete) removeJournal(this.server.platform.disk, this.directory.manifestPath, done);
+    else done(null);
+  }
+
+  /** The AOF has synced all records. */
+  get isCovered(): boolean {
+    return this.segments.every(({ endPosition }) => endPosition <= this.checkpointPosition);
+  }
+
+  private readonly afterSync = (error: Error | null): void => {
+    if (error !== null) this.fail(error);
+    this.onSynced(error === null);
+  };
+
+  /** Makes new files, because one whose fsync has failed cannot be trusted again. */
+  private prepare(): void {
+    const { server, directory } = this;
+    if (server.steadyNowMs < this.retryAtMs || !this.isCovered) return;
+    this.closeFiles();
+    this.retryAtMs = Infinity;
+    const { segments } = this;
+    const { disk } = server.platform;
+    try {
+      for (const path of segmentPaths(directory.manifestPath)) {
+        if (disk.statusSync(path) !== null) disk.unlinkSync(path);
+        const handle = disk.openSync(path, 'create', directory.temporaries.modeOf('increment'));
+        segments.push({ handle, sizeBytes: 0, usedBytes: 0, endPosition: 0 });
+      }
+    } catch (error) {
+      return this.fail(error);
+    }
+    if (this.record.length === 0)
+      this.record = allocateBytes(recordBytes(server.knobs.journalWriteBytes)).fill(0);
+    disk.syncDirectory(directory.path, (error) => {
+      if (this.segments !== segments) return;
+      if (error === null) this.isUsable = true;
+      else this.fail(error);
+    });
+  }
+
+  private closeFiles(): void {
+    for (const { handle } of this.segments) handle.close(() => undefined);
+    this.segments = [];
+    this.isUsable = false;
+    this.retryAtMs = -Infinity;
+  }
+
+  private fail(error: unknown): void {
+    if (!isSystemError(error)) throw error;
+    const { log, steadyNowMs } = this.server;
+    this.isUsable = false;
+    this.retryAtMs = steadyNowMs + RETRY_MS;
+    log.warning(
+      `Can't use the AOF journal: ${systemErrorText(error)}. Syncing the AOF itself, which is slower.`,
+    );
+  }
+}
+
+/** Block by block, because the kernel would cache a longer write in larger pages, whose fsync takes longer. */
+function grow(segment: Segment): void {
+  const sizeBytes = segment.usedBytes + Math.min(segment.usedBytes, LARGEST_GROWTH_BYTES);
+  for (let at = segment.usedBytes; at < sizeBytes; at += BLOCK_BYTES) segment.handle.writeSync(ZEROS);
+  segment.sizeBytes = sizeBytes;
+}

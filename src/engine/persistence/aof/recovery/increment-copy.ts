@@ -1,0 +1,98 @@
+/**
+ * Replaces an increment whose fsync has failed by a copy (failed-syncs.ts). Until a reboot the kernel's cache usually has the whole file.
+ * Otherwise it has a hole behind its synced part, and the copy ends before that, as after a power failure.
+ */
+import { isSystemError } from '../../../../base/platform/system-errors.js';
+import type { Server } from '../../../server/server.js';
+import type { TemporaryFile } from '../../temporary-files.js';
+import { CommandReader } from '../command-reader.js';
+import { FileChecksums } from '../file-checksums.js';
+import type { LogDirectory } from '../log-directory.js';
+import type { LogFile } from '../manifest.js';
+import { saveEnd } from '../truncated-end.js';
+import { readRange } from './read-file.js';
+
+type Done = (error: Error | null) => void;
+
+export class IncrementCopy {
+  private readonly reader = new CommandReader();
+  private readonly checksums = new FileChecksums();
+
+  /** @param syncedBytes corruption before this offset has another cause, and is left for the load to report */
+  constructor(
+    private readonly server: Server,
+    private readonly directory: LogDirectory,
+    private readonly increment: LogFile,
+    private readonly syncedBytes: number,
+  ) {}
+
+  run(done: Done): void {
+    const { server, directory, increment } = this;
+    const { disk } = server.platform;
+    const path = directory.pathOf(increment.name);
+    let copy: TemporaryFile;
+    try {
+      copy = directory.temporaries.create('increment');
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return done(error);
+    }
+    const end: Done = (error) => {
+      copy.discard();
+      done(error);
+    };
+    const publish: Done = (error) => {
+      if (error !== null) return end(error);
+      try {
+        copy.replace(path);
+      } catch (thrown) {
+        if (!isSystemError(thrown)) throw thrown;
+        return end(thrown);
+      }
+      server.log.warning(`Replaced ${increment.name} by a copy, because an fsync of it had failed.`);
+      disk.syncDirectory(directory.path, end);
+    };
+    const sync: Done = (error) => (error === null ? copy.handle.sync(publish) : end(error));
+    const take = (block: Buffer): void => {
+      copy.handle.writeSync(block);
+      this.verify(block);
+    };
+    readRange(disk, path, { start: 0, end: Infinity }, take, (error) =>
+      error === null ? this.cutHole(copy, sync) : end(error),
+    );
+  }
+
+  private verify(block: Buffer): void {
+    const { reader, checksums } = this;
+    if (this.isCorrupt) return;
+    reader.feed(block);
+    while (!this.isCorrupt) {
+      const start = reader.wholeBytes;
+      const kind = reader.next();
+      if (kind === 'more') return;
+      if (kind === 'annotation')
+        checksums.take(reader.annotation, reader.checksumAt(start), reader.wholeBytes);
+    }
+  }
+
+  private get isCorrupt(): boolean {
+    return this.reader.malformation !== null || this.checksums.mismatch !== null;
+  }
+
+  /** Writes in later files depend on those behind the hole, so then the load reports it too. */
+  private cutHole(copy: TemporaryFile, done: Done): void {
+    const { server, directory, increment, syncedBytes } = this;
+    const isLast = directory.manifest.increments.every(
+      ({ name, sequence }) => sequence <= increment.sequence || directory.sizeOf(name) === 0,
+    );
+    if (!this.isCorrupt || this.reader.wholeBytes < syncedBytes || !isLast) return done(null);
+    const intactBytes = Math.max(syncedBytes, this.checksums.verifiedBytes);
+    saveEnd(server.platform.disk, directory, increment.name, intactBytes, (outcome) => {
+      if (typeof outcome !== 'string') return done(outcome);
+      server.log.warning(
+        `A failed fsync has left a hole in ${increment.name}. Its end from byte ${intactBytes} on is not loaded, and is saved in ${outcome}`,
+      );
+      copy.handle.truncate(intactBytes, done);
+    });
+  }
+}

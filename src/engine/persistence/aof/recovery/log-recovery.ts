@@ -1,0 +1,91 @@
+/**
+ * Repairs an AOF before a start reads it: completes it from its journal, and replaces the increments whose fsync has failed. The journal and
+ * the markers go last, so a crash in between repeats the steps.
+ */
+import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
+import type { Server } from '../../../server/server.js';
+import type { Loading } from '../../loading.js';
+import { presentSegments } from '../journal/files.js';
+import type { LogDirectory } from '../log-directory.js';
+import { isEmptyManifest, ManifestError } from '../manifest.js';
+import type { FailedSync } from './failed-syncs.js';
+import { IncrementCopy } from './increment-copy.js';
+import { JournalReplay } from './journal-replay.js';
+
+type Done = (error: Error | null) => void;
+
+export class LogRecovery {
+  private readonly replay: JournalReplay;
+
+  constructor(
+    private readonly server: Server,
+    private readonly directory: LogDirectory,
+    private readonly loading: Loading,
+  ) {
+    const { platform, log } = server;
+    this.replay = new JournalReplay(platform.disk, directory.manifestPath, (text) => log.warning(text));
+  }
+
+  /** @param done gets the reason why the server must not start, or null. After an orderly stop it is called at once. */
+  run(done: (problem: string | null) => void): void {
+    const { server, directory, loading, replay } = this;
+    if (!server.config.values.appendonly) return done(null);
+    let failures: FailedSync[];
+    try {
+      failures = directory.failedSyncs.list();
+      const hasJournal = presentSegments(server.platform.disk, directory.manifestPath).length > 0;
+      if (failures.length === 0 && !hasJournal) return done(null);
+      directory.load();
+    } catch (error) {
+      if (error instanceof ManifestError) return done(error.report.join('\n'));
+      if (!isSystemError(error)) throw error;
+      return done(describe(error));
+    }
+    // The journal stays with the files of a log whose manifest is missing.
+    if (isEmptyManifest(directory.manifest)) return done(null);
+    const end: Done = (error) => {
+      server.beginTurn();
+      loading.end();
+      done(error && describe(error));
+    };
+    loading.begin(0, false);
+    replay.run(directory.manifest, (error) => (error === null ? this.replace(failures, end) : end(error)));
+  }
+
+  /** A journal that does not fit the AOF may have the only copy of some writes. */
+  private cleanUp(done: Done): void {
+    const { server, directory, replay } = this;
+    const { disk } = server.platform;
+    try {
+      for (const path of replay.isMismatch ? presentSegments(disk, directory.manifestPath) : []) {
+        disk.renameSync(path, `${path}.unused`);
+        server.log.warning(`It is kept in ${path}.unused`);
+      }
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return done(error);
+    }
+    directory.forgetCrash(done);
+  }
+
+  private replace(failures: readonly FailedSync[], done: Done): void {
+    const { server, directory, replay } = this;
+    if (failures.length === 0) return this.cleanUp(done);
+    const { sequence } = failures[0];
+    const rest = failures.filter((each) => each.sequence !== sequence);
+    const next: Done = (error) => (error === null ? this.replace(rest, done) : done(error));
+    const increment = directory.manifest.increments.find((each) => each.sequence === sequence);
+    if (increment === undefined || directory.sizeOf(increment.name) === null) return next(null);
+    const syncedBytes = failures.reduce(
+      (most, each) => (each.sequence === sequence ? Math.max(most, each.syncedBytes) : most),
+      replay.completed?.sequence === sequence ? replay.completed.endOffset : 0,
+    );
+    new IncrementCopy(server, directory, increment, syncedBytes).run(next);
+  }
+}
+
+/** A member of `vedette serve` replaces files that cannot be read, and waits for a disk that cannot be written. */
+function describe(error: NodeJS.ErrnoException): string {
+  const isUnreadable = error.syscall === 'read' || error.syscall === 'open';
+  return `Can't ${isUnreadable ? 'read' : 'repair'} the AOF: ${systemErrorText(error)}`;
+}
