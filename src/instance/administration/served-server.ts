@@ -202,6 +202,7 @@ export class ServedServer implements Administration {
   private answerMember(client: Client, request: Request): void {
     const { reply } = client;
     client.noEvict = true;
+    client.skipsLogWait = true;
     client.hideArgument(2);
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
     if (request.isWord(1, 'probe')) return this.probes.answer(client, request.text(2));

@@ -51,7 +51,8 @@ test.each(['is distant', 'is starved', 'has a slow disk'])(
     world.starve(() => starved, HANDED_OVER_MS / 2);
     expect(world.masters).toEqual(['b']);
     expect(client.errors).toEqual([]);
-    expect(client.longestPauseMs).toBeLessThan(1000);
+    // A write waits for the running fsync, and then for its own.
+    expect(client.longestPauseMs).toBeLessThan(weakness === 'has a slow disk' ? 2100 : 1000);
   },
 );
 
@@ -98,7 +99,7 @@ test.each([
   expect(world.masters).toContain(master);
 });
 
-test('a failover on disks that are known to be slow takes four fsyncs', () => {
+test('a failover on disks that are known to be slow takes four fsyncs before that of the next write', () => {
   const world = formed(GROUP);
   const client = new ServedClient(world, 'list', () => ['b']);
   for (const host of GROUP.members) world.virtualWorld.host(host).disk.syncLatency = 1050;
@@ -106,5 +107,5 @@ test('a failover on disks that are known to be slow takes four fsyncs', () => {
   world.kill('a');
   world.advance(10_000);
   expect(client.errors).toEqual([]);
-  expect(Math.round(client.longestPauseMs / 1050)).toBe(4);
+  expect(Math.round(client.longestPauseMs / 1050)).toBe(5);
 });

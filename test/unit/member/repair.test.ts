@@ -209,7 +209,8 @@ describe('a member with damaged files', () => {
   });
 
   function unreadableAfterPowerFailure(members: string[]): { world: ServedWorld; fix: () => void } {
-    const world = withKey({ members });
+    // Otherwise the other copies are known to be intact after the power failure.
+    const world = withKey({ members, directives: ['appendfsync everysec'] });
     for (const host of members) world.losePower(host);
     const { faults } = world.virtualWorld.host('a').disk;
     const fix = faults.add({ operation: 'open', code: 'EIO', path: 'durable-group' });

@@ -153,6 +153,8 @@ export class Client implements ConnectionHandler {
   lastLogPosition = 0;
   /** Even a reply that tells nothing of the dataset waits until the log is durable up to here. */
   promisedLogPosition = 0;
+  /** A member of `vedette serve`, which reads no data, and must be able to see that an fsync hangs. */
+  skipsLogWait = false;
   /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
   heldBytes = 0;
   /** The client has read or written data of a durable group on this server. */

@@ -114,7 +114,8 @@ export class HeldReplies {
   mustHold(client: Client): boolean {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
-    if (replicas === null || client.heldBytes > 0) return pendingBytes + client.heldBytes > 0;
+    if (client.heldBytes > 0) return true;
+    if (replicas === null) return pendingBytes > 0 && !client.skipsLogWait;
     const isPlain = pendingBytes === client.plainReplyBytes;
     if (!isPlain || client.needsLease) {
       replicas.noteNeed();
