@@ -22,6 +22,8 @@ import {
 import type { ServerView, ServerWait } from '../model/report.js';
 
 const MIN_USAGE_STEP_BYTES = 64 * 1024;
+/** A machine without a limit counts as one with this limit. */
+const MAX_USAGE_SCALE_BYTES = 4 * 1024 ** 3;
 
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
@@ -183,11 +185,15 @@ export function rangesTextOf(node: NodeView): string {
     .join();
 }
 
-/** Rounded up by at most 1/64, so that the report rarely changes. Undefined unless the server leads. */
-export function usedBytesIn({ info, shared }: OwnServer): number | undefined {
+/**
+ * Rounded up by at most 1/64 of itself or of the lowest limit, because each change makes all members reconcile. Undefined unless the server leads.
+ * @param minLimitBytes the lowest limit that the result is compared with
+ */
+export function usedBytesIn({ info, shared }: OwnServer, minLimitBytes: number): number | undefined {
   const bytes = Number(info.get('needed_bytes'));
   if (!shared.isLeading || !(bytes > 0)) return undefined;
-  const stepBytes = Math.max(MIN_USAGE_STEP_BYTES, 2 ** (Math.floor(Math.log2(bytes)) - 6));
+  const scaleBytes = Math.max(bytes, Math.min(minLimitBytes, MAX_USAGE_SCALE_BYTES));
+  const stepBytes = Math.max(MIN_USAGE_STEP_BYTES, 2 ** (Math.floor(Math.log2(scaleBytes)) - 6));
   return Math.ceil(bytes / stepBytes) * stepBytes;
 }
 

@@ -4,7 +4,7 @@
  */
 import { formatBytes } from '../../operations/monitoring/format.js';
 import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
-import type { MemberName } from '../model/member-list.js';
+import { dataMembers, type MemberName } from '../model/member-list.js';
 import { idleBytesOf, NO_EVICTION, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
 import type { Note } from '../model/note-kinds.js';
 import type { GroupView } from './group-view.js';
@@ -39,6 +39,14 @@ export function limitOn(
 
 function presentLimitOn(groupView: GroupView, { named }: ShardView, name: MemberName): number | undefined {
   return limitOn(groupView, name, named?.memoryDivisor ?? 1, shardedLayoutOf(groupView.group));
+}
+
+/** The lowest limit that a server of this shard has, or would have, on any machine; 0 if one is unknown. */
+export function minLimitOf({ groupView, shard }: LocalView): number {
+  return dataMembers(groupView.list).reduce(
+    (lowest, name) => Math.min(lowest, presentLimitOn(groupView, shard, name) ?? 0),
+    Infinity,
+  );
 }
 
 /** A full cache stays near its limit, and does not count. */

@@ -23,6 +23,8 @@ export function hasReached(deadlines: Deadlines, dueMs: number): boolean {
 export class Schedule implements Deadlines {
   private readonly alarm: Alarm;
   private eventAtMs = 0;
+  private deadlineMs = Infinity;
+  private resyncAtMs = Infinity;
   private lastSample = '';
   private isRequested = false;
   private isClosed = false;
@@ -31,7 +33,7 @@ export class Schedule implements Deadlines {
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     private readonly reconcile: () => void,
   ) {
-    this.alarm = new Alarm(platform.clock, platform.timers, () => this.run());
+    this.alarm = new Alarm(platform.clock, platform.timers, () => this.onAlarm());
   }
 
   monotonicMs(): number {
@@ -62,8 +64,8 @@ export class Schedule implements Deadlines {
   }
 
   wakeAt(dueMs: number): void {
-    // A timer may round a shorter delay to none.
-    this.alarm.set(Math.max(dueMs, this.monotonicMs() + 1));
+    this.deadlineMs = Math.min(this.deadlineMs, dueMs);
+    this.setAlarm();
   }
 
   close(): void {
@@ -71,10 +73,24 @@ export class Schedule implements Deadlines {
     this.alarm.cancel();
   }
 
+  private setAlarm(): void {
+    // A timer may round a shorter delay to none.
+    this.alarm.set(Math.max(Math.min(this.deadlineMs, this.resyncAtMs), this.monotonicMs() + 1));
+  }
+
+  /** The reconciliation after an event has postponed the resync for which the alarm was set. */
+  private onAlarm(): void {
+    const nowMs = this.monotonicMs();
+    if (nowMs < Math.min(this.deadlineMs, this.resyncAtMs)) return this.setAlarm();
+    this.deadlineMs = Infinity;
+    this.run();
+  }
+
   private run(): void {
     if (this.isClosed) return;
     this.reconcile();
     const nowMs = this.monotonicMs();
-    this.wakeAt(nowMs + Math.min(MAX_RESYNC_MS, Math.max(MIN_RESYNC_MS, nowMs - this.eventAtMs)));
+    this.resyncAtMs = nowMs + Math.min(MAX_RESYNC_MS, Math.max(MIN_RESYNC_MS, nowMs - this.eventAtMs));
+    this.setAlarm();
   }
 }

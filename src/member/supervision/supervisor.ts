@@ -11,6 +11,7 @@ import type {
   ControllerContext,
   ControllerReport,
 } from '../controllers/controller.js';
+import { minLimitOf } from '../decisions/capacity.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { FitnessController } from '../fitness/fitness-controller.js';
 import type { ShardId } from '../model/layout.js';
@@ -44,6 +45,7 @@ export class Supervisor {
   readonly readiness: Readiness;
 
   private lastWrite: { readonly offset: number; readonly atMs: number | undefined } | null = null;
+  private minLimitBytes = 0;
   private readonly masterWatch: MasterWatch | null;
   private readonly busyRelay: BusyRelay;
   private readonly masterLog: MasterLog;
@@ -89,7 +91,7 @@ export class Supervisor {
 
   get usedBytes(): number | undefined {
     const view = this.server?.view;
-    return view ? usedBytesIn(view) : undefined;
+    return view ? usedBytesIn(view, this.minLimitBytes) : undefined;
   }
 
   /** @param isRunning the member has neither retired nor begun to stop */
@@ -160,6 +162,7 @@ export class Supervisor {
   reconcile(local: LocalView): void {
     const { controller, repair, fitness } = this;
     if (controller === null) return;
+    this.minLimitBytes = minLimitOf(local);
     const condition = controller.reconcile(local);
     repair.reconcile(local, controller.server, controller.hasAllParts);
     const notes = [
