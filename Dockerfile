@@ -16,7 +16,8 @@ ENV PATH=/opt/vedette/bin:$PATH VEDETTE_DIR=/data VEDETTE_BIND=0.0.0.0
 # The first starts store V8's code, which a read-only container cannot do. That code is tied to the time of its bundle, and a
 # layer keeps only whole seconds.
 RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
- && vedette --version && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
+ && vedette --version && vedette serve --help > /dev/null \
+ && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
  && mkdir -p /data && chown 1000:1000 /data
 USER 1000:1000
 VOLUME /data

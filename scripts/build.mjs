@@ -62,6 +62,7 @@ function compileAhead() {
   // V8's code depends on its flags, which differ between these.
   for (const name of ['vedette-server', 'commands/vedette-server', 'commands/vedette-sentinel', 'vedette'])
     spawnSync(join(root, 'bin', name), ['--version'], options);
+  spawnSync(join(root, 'bin', 'vedette'), ['serve', '--help'], options);
   // No server listens on this socket. Before the client fails, it has used most of the code that a command needs.
   spawnSync(join(root, 'bin', 'vedette-cli'), ['-s', join(dist, 'no-socket'), 'PING'], options);
   spawnSync(process.execPath, [join(dist, 'index.js')], options);

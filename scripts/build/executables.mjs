@@ -8,6 +8,7 @@ const CLI = 'bundles/cli.cjs';
 const EXECUTABLES = {
   'bundles/server.cjs': 'instance/launch/main.js',
   'bundles/tool.cjs': 'apps/vedette/main.js',
+  'bundles/serve.cjs': 'apps/vedette/serve/main.js',
   'bundles/check.cjs': 'operations/check/main.js',
   [CLI]: 'apps/vedette-cli/main.js',
 };

@@ -154,6 +154,7 @@ describe('the executables', () => {
     };
     expect(isFromCache('bundles/server.cjs', 'vedette-server')).toBe('true\n');
     expect(isFromCache('bundles/server.cjs', 'vedette-sentinel')).toBe('true\n');
+    expect(isFromCache('bundles/serve.cjs', 'vedette')).toBe('true\n');
     expect(isFromCache('bundles/cli.cjs', 'vedette-cli')).toBe('true\n');
     expect(isFromCache('bundles/package.cjs', 'vedette-cli')).toBe('true\n');
   });

@@ -1,100 +1,37 @@
-/** The command line of `vedette`. */
-import { Command, CommanderError } from 'commander';
-import { BackupError } from '../../operations/backup/errors.js';
-import { PasswordFileError } from '../vedette-cli/password-file.js';
-import { TlsFileError } from '../../client/tls-files.js';
-import { withoutPasswords } from '../../base/config/hidden-passwords.js';
-import { VEDETTE_VERSION } from '../../base/config/version.js';
+/** The commands of `vedette`. */
 import type { Platform } from '../../base/platform/platform.js';
 import type { Terminal } from '../../base/platform/terminal.js';
-import { bytesFromText } from '../../base/resp/ascii.js';
-import { ServeError } from '../../member/model/errors.js';
-import { LabError } from '../topologies/errors.js';
 import { addBackupCommand } from './backup/backup-command.js';
 import { addRestoreCommands } from './backup/restore-commands.js';
+import { runCommandLine } from './command-line.js';
 import { addCompareCommand } from './compare/command.js';
 import { addControlCommands } from './control/control-command.js';
 import { addDiscoverCommand } from './discover-command.js';
 import { addMigrateCommands } from './migrate/migrate-command.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import { addProxyCommand } from './proxy-command.js';
-import { refuseRepeatedOptions } from './repeated-options.js';
 import { addGroupCommands } from './serve/group-commands.js';
 import { addServeCommand } from './serve/serve-command.js';
 import { addUpCommands } from './up/up-command.js';
 
-const OTHER_EXECUTABLES = `
-Other executables, each with its own --help:
-  vedette-server     a server: a master, a replica or a cluster node
-  vedette-sentinel   a sentinel
-  vedette-cli        a client like redis-cli; --cluster manages clusters
-  vedette-check-rdb  checks an RDB file for corruption
-  vedette-check-aof  checks an AOF for corruption; --fix truncates it`;
-
 /** Runs `vedette` with its command-line arguments. Resolves to the exit status. */
-export async function runVedette(
-  platform: Platform,
-  terminal: Terminal,
-  args: readonly string[],
-): Promise<number> {
-  let status = 0;
-  const program = new Command('vedette')
-    .description('A Redis-compatible high-availability server, and the tools to operate it')
-    .version(VEDETTE_VERSION)
-    .addHelpText('after', OTHER_EXECUTABLES)
-    .exitOverride()
-    .configureOutput({
-      writeOut: (text) => terminal.write(bytesFromText(text)),
-      writeErr: (text) => terminal.writeError(bytesFromText(text)),
-      outputError: (text, write) => write(withoutPasswords(text)),
-    });
+export function runVedette(platform: Platform, terminal: Terminal, args: readonly string[]): Promise<number> {
+  return runCommandLine(terminal, args, (program, onStatus) => {
+    addServeCommand(program, platform, onStatus);
+    addGroupCommands(program, platform, terminal, onStatus);
 
-  addServeCommand(program, platform, (exitStatus) => (status = exitStatus));
-  addGroupCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
+    const upCommand = program.command('up').description('start a topology of local processes');
+    addUpCommands(upCommand, platform, terminal, onStatus);
+    addControlCommands(program, platform, terminal);
 
-  const upCommand = program.command('up').description('start a topology of local processes');
-  addUpCommands(upCommand, platform, terminal, (upStatus) => (status = upStatus));
-  addControlCommands(program, platform, terminal);
+    addProxyCommand(program, platform);
+    addMonitoringCommands(program, platform, terminal, onStatus);
 
-  addProxyCommand(program, platform);
-  addMonitoringCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
+    addBackupCommand(program, platform, terminal, onStatus);
+    addRestoreCommands(program, platform, terminal, onStatus);
+    addMigrateCommands(program, platform, terminal, onStatus);
 
-  addBackupCommand(program, platform, terminal, (exitStatus) => (status = exitStatus));
-  addRestoreCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
-  addMigrateCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
-
-  addDiscoverCommand(program, platform, terminal, (exitStatus) => (status = exitStatus));
-  addCompareCommand(program, platform, terminal, (exitStatus) => (status = exitStatus));
-
-  refuseRepeatedOptions(program);
-  try {
-    await program.parseAsync(args, { from: 'user' });
-    return status;
-  } catch (error) {
-    if (error instanceof CommanderError) {
-      // Commander has already printed its message. For help its status is 0, which a health check would take for HEALTHY.
-      if (error.exitCode !== 0 || !isMeantAsHost(program, args)) return error.exitCode;
-      terminal.writeError('error: -h names no host here, so only the help was printed\n');
-      return 1;
-    }
-    const isExplained =
-      error instanceof LabError ||
-      error instanceof ServeError ||
-      error instanceof BackupError ||
-      error instanceof RangeError ||
-      error instanceof TlsFileError ||
-      error instanceof PasswordFileError;
-    if (!isExplained) throw error;
-    terminal.writeError(bytesFromText(`vedette: ${withoutPasswords(error.message)}\n`));
-    return 1;
-  }
-}
-
-/** Whether more than the name of a command follows `-h`. */
-function isMeantAsHost(program: Command, args: readonly string[]): boolean {
-  if (!args.includes('-h') || args.includes('--help')) return false;
-  const names = program.commands
-    .flatMap((command) => [command, ...command.commands])
-    .map((command) => command.name());
-  return args.slice(args.indexOf('-h') + 1).some((word) => !names.includes(word));
+    addDiscoverCommand(program, platform, terminal, onStatus);
+    addCompareCommand(program, platform, terminal, onStatus);
+  });
 }
