@@ -5,8 +5,10 @@ import { connect, formed } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;
 
-const three = { members: ['a', 'b', 'c'] };
-const cluster = { members: [...'abcdefghi'], isCluster: true };
+/** With the default policy no write would be acknowledged on these disks. */
+const directives = ['appendfsync everysec'];
+const three = { members: ['a', 'b', 'c'], directives };
+const cluster = { members: [...'abcdefghi'], isCluster: true, directives };
 
 function clientAt(world: ServedWorld, host: string, { isCluster }: ServedOptions) {
   const ask = connect(world, host, isCluster ? 7379 : 6379, 120_000);
