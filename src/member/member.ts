@@ -118,7 +118,7 @@ export class Member {
     this.notes = new Notes(schedule, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log);
     const datasets = (this.datasets = new DatasetController(platform, this.folder, this.log, schedule));
-    const generations = (this.generations = new VolumeGenerations(platform.disk, this.folder, this.log));
+    const generations = (this.generations = new VolumeGenerations(platform, this.folder, this.log));
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.relay = new Relay({
       network,

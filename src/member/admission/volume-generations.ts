@@ -7,49 +7,39 @@
  * a higher one than its own has lost what it had written. A crash can cause no false alarm.
  */
 import { dirname, join } from 'node:path';
-import * as v from 'valibot';
 import type { Logger } from '../../base/log/logger.js';
-import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
-import type { Disk } from '../../base/platform/platform.js';
+import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Folder } from '../directory/folder.js';
-import { textIn } from '../directory/server-files.js';
 import type { Contacts } from '../model/contact.js';
+import { GenerationsFile, type Generations } from './generations-file.js';
 
-const FILE = 'generations.json';
-const PRIVATE = 0o600;
+const FILE = 'generations.txt';
 /** Departed members are forgotten when more than so many are known. */
 const MAX_MEMBERS = 1000;
 /** A peer that is away may remember a later generation, which must not cause a second alarm. */
 const UNKNOWN_GENERATIONS = 1_000_000_000;
 
-/** By the ids of the members, this one included. */
-const fileShape = v.record(hex, count);
-type Generations = Readonly<Record<string, number>>;
-
 export class VolumeGenerations {
+  /** For the heartbeats. It is 0 before this process has written the file, because an earlier one may not have synced it. */
+  own = 0;
   /** What the file has. Null if it is damaged, which shows no rollback. */
   private saved: Generations | null;
   private readonly known: Map<string, number>;
-  private readonly path: string;
+  private readonly file: GenerationsFile;
   private activity: string | null = null;
   private isDirty = false;
   private isWriting = false;
   private hasFailed = false;
 
   constructor(
-    private readonly disk: Disk,
+    platform: Pick<Platform, 'disk' | 'hash'>,
     private readonly folder: Folder,
     private readonly log: Logger,
   ) {
-    this.path = join(dirname(folder.statePath), FILE);
+    this.file = new GenerationsFile(platform, join(dirname(folder.statePath), FILE));
     this.saved = this.read();
     this.known = new Map(Object.entries(this.saved ?? {}));
-  }
-
-  /** For the heartbeats; 0 before the first write. */
-  get own(): number {
-    return this.saved?.[this.folder.state.id] ?? 0;
   }
 
   /** For the answer to that member. */
@@ -59,7 +49,7 @@ export class VolumeGenerations {
 
   /** Whether a peer has heard a later generation of this volume than it has. */
   isRolledBack(contacts: Contacts): boolean {
-    return this.saved !== null && this.rememberedBy(contacts) > this.own;
+    return this.saved !== null && this.rememberedBy(contacts) > (this.saved[this.folder.state.id] ?? 0);
   }
 
   /** Makes the servers, which must not run, start as with copied files: they vote as recovering ones. @throws the system's error */
@@ -69,8 +59,8 @@ export class VolumeGenerations {
       files.markVotesAsCopied();
     this.raise(folder.state.id, this.rememberedBy(contacts) + UNKNOWN_GENERATIONS);
     const generations = Object.fromEntries(this.known);
-    this.disk.replaceFileSync(this.path, encode(generations), PRIVATE);
-    this.saved = generations;
+    this.file.writeSync(generations);
+    this.noteSaved(generations);
     this.log.warning(
       'The data directory is older than this member has been, as after a rollback of its volume. Its data are treated as incomplete until it has caught up.',
     );
@@ -120,26 +110,27 @@ export class VolumeGenerations {
     const generations = Object.fromEntries(this.known);
     this.isDirty = false;
     this.isWriting = true;
-    this.disk.replaceFile(this.path, encode(generations), PRIVATE, (error) => {
+    this.file.write(generations, (error) => {
       this.isWriting = false;
       this.isDirty ||= error !== null;
-      if (error === null) this.saved = generations;
-      else if (!this.hasFailed) this.log.verbose(`Cannot write ${this.path}: ${systemErrorText(error)}`);
+      if (error === null) this.noteSaved(generations);
+      else if (!this.hasFailed) this.log.verbose(`Cannot write ${this.file.path}: ${systemErrorText(error)}`);
       this.hasFailed = error !== null;
     });
   }
 
+  private noteSaved(generations: Generations): void {
+    this.saved = generations;
+    this.own = generations[this.folder.state.id] ?? 0;
+  }
+
   private read(): Generations | null {
     try {
-      return parseJson(textIn(this.disk, this.path) ?? '{}', fileShape);
+      return this.file.read();
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      this.log.warning(`Cannot read ${this.path}: ${systemErrorText(error)}`);
+      this.log.warning(`Cannot read ${this.file.path}: ${systemErrorText(error)}`);
       return null;
     }
   }
-}
-
-function encode(generations: Generations): Buffer {
-  return Buffer.from(`${JSON.stringify(generations)}\n`);
 }

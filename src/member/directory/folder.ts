@@ -8,7 +8,7 @@
  * - `changes.json`: the ledger of users and settings, as an append-only file.
  * - `sentinel.conf`: the announced master, its epoch, and the external replicas.
  * - `witness.json`: a witness's vote.
- * - `generations.json`: how far the volumes of this member and its peers have got.
+ * - `generations.txt`: how far the volumes of this member and its peers have got.
  * - `known-files.txt`: the data files beside the AOF that do not keep the server from starting.
  * - `load-failure.txt`: why the server could not load its data.
  */

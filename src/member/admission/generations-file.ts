@@ -1,0 +1,82 @@
+/**
+ * The file of volume-generations.ts. It changes each second under load, and a replacement would commit the file system's journal
+ * twice, which delays the server's fsyncs. So the file has two slots of the same size, which are overwritten in turn. Each is a
+ * line with a checksum, JSON and blanks. A power failure can tear only the slot that is being written.
+ */
+import * as v from 'valibot';
+import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { textIn } from '../directory/server-files.js';
+
+const PRIVATE = 0o600;
+/** The slots share no block. */
+const BLOCK_BYTES = 4096;
+const CHECKSUM_LENGTH = 16;
+
+/** By the ids of the members, this one included. */
+export type Generations = Readonly<Record<string, number>>;
+const generationsShape = v.record(hex, count);
+
+export class GenerationsFile {
+  /** 0 unless this process has written the whole file, and no write has failed since. */
+  private slotBytes = 0;
+  private nextSlot = 0;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'disk' | 'hash'>,
+    readonly path: string,
+  ) {}
+
+  /** Null if no slot is intact. Generations only grow, so the higher of two is the later. @throws the system's error */
+  read(): Generations | null {
+    const text = textIn(this.platform.disk, this.path);
+    if (text === null) return {};
+    const middle = Math.floor(text.length / 2);
+    const slots = [text.slice(0, middle), text.slice(middle)].map((slot) => this.decode(slot));
+    const merged: Record<string, number> = {};
+    for (const [id, generation] of slots.flatMap((slot) => Object.entries<number>(slot ?? {})))
+      merged[id] = Math.max(merged[id] ?? 0, generation);
+    return slots.every((slot) => slot === null) ? null : merged;
+  }
+
+  /** @throws the system's error */
+  writeSync(generations: Generations): void {
+    const slot = this.encode(generations);
+    this.slotBytes = 0;
+    this.platform.disk.replaceFileSync(this.path, Buffer.concat([slot, slot]), PRIVATE);
+  }
+
+  /** One write at a time. */
+  write(generations: Generations, callback: (error: Error | null) => void): void {
+    const { disk } = this.platform;
+    const slot = this.encode(generations);
+    const finish = (error: Error | null): void => {
+      this.slotBytes = error === null ? slot.length : 0;
+      this.nextSlot = 1 - this.nextSlot;
+      callback(error);
+    };
+    if (slot.length !== this.slotBytes)
+      return disk.replaceFile(this.path, Buffer.concat([slot, slot]), PRIVATE, finish);
+    disk.open(this.path, 'update', (openError, file) => {
+      if (file === null) return finish(openError);
+      const close = (error: Error | null): void => file.close((closeError) => finish(error ?? closeError));
+      file.seek(this.nextSlot * slot.length);
+      file.write(slot, (error) => (error === null ? file.sync(close) : close(error)));
+    });
+  }
+
+  private encode(generations: Generations): Buffer {
+    const json = JSON.stringify(generations);
+    const line = `${this.checksumOf(json)} ${json}`;
+    return Buffer.from(`${line.padEnd(BLOCK_BYTES * Math.ceil((line.length + 1) / BLOCK_BYTES) - 1)}\n`);
+  }
+
+  private decode(slot: string): Generations | null {
+    const json = slot.slice(CHECKSUM_LENGTH).trim();
+    return slot.startsWith(this.checksumOf(json)) ? parseJson(json, generationsShape) : null;
+  }
+
+  private checksumOf(json: string): string {
+    return this.platform.hash.sha256Hex(json).slice(0, CHECKSUM_LENGTH);
+  }
+}
