@@ -43,6 +43,8 @@ export interface ProxyContext {
   readonly clientsById: Map<number, TrackingPeer>;
   /** By address: when a server's member has last reported that it runs a slow command. */
   readonly busyAtMs: Map<string, number>;
+  /** Why no master can be expected without an operator; null while one can. */
+  outage: string | null;
   /** Servers that do not know the command SESSION. */
   readonly termsWithoutSessions: WeakSet<Term>;
 }

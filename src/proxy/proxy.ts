@@ -98,6 +98,7 @@ export class Proxy {
       idleReturns: new Pacer(platform.timers),
       clientsById: new Map(),
       busyAtMs: new Map(),
+      outage: null,
       termsWithoutSessions: new WeakSet(),
     };
     this.failureLog = new FailureLog(this.counters, log);
@@ -164,6 +165,13 @@ export class Proxy {
   explainWait(reason: string): void {
     if (this.servers instanceof ShardMap) this.servers.problem = reason;
     else this.servers.discoveryProblem = reason;
+  }
+
+  /** While there is a reason, commands that find no master fail soon, because waiting would not help. */
+  noteOutage(reason: string | null): void {
+    if (reason === this.context.outage) return;
+    this.context.outage = reason;
+    this.tellClients();
   }
 
   /** Ends all connections and closes the ports, because a client tries its next address only if it cannot connect. */

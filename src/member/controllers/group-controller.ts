@@ -10,6 +10,7 @@ import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
+import { diskOutageOf } from '../decisions/repair.js';
 import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -104,6 +105,7 @@ export class GroupController implements Controller {
     announcer.follow(groupView);
     if (announcer.current !== former)
       this.context.proxy()?.tellMaster(addressOf(announcer.current.master, 'server'));
+    context.proxy()?.noteOutage(diskOutageOf(groupView));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, groupView);
     this.port.show(groupView, this.vote);
     this.tellAnnouncements(groupView, announcer);

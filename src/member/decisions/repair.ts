@@ -1,5 +1,5 @@
 /** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
-import type { MemberName } from '../model/member-list.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';
@@ -59,4 +59,13 @@ export function successorOfFailingMaster(groupView: GroupView, shard: ShardView)
 
 export function otherCopies({ own, list }: GroupView, { members }: ShardView): MemberName[] {
   return members.filter((name) => name !== own.name && !list.witnesses.includes(name));
+}
+
+/** Why the group can have no working master until a disk is repaired; null if most members have working disks, or may have. */
+export function diskOutageOf(groupView: GroupView): string | null {
+  const { names } = groupView.list;
+  const failing = names.filter((name) => groupView.reportOf(name)?.hasFailingDisk === true);
+  return names.length - failing.length < majorityOf(names.length)
+    ? `The disk is full or failing at ${failing.join(', ')}.`
+    : null;
 }

@@ -7,6 +7,8 @@ const FIRST_RETRY_MS = 5;
 const LAST_RETRY_MS = 250;
 /** A link that has lasted this long was no failed attempt, even if no command got its reply. */
 const STABLE_MS = 1000;
+/** The wait during a known outage. It covers a server that restarts after a single disk error. */
+const OUTAGE_WAIT_MS = 2000;
 
 export class Patience {
   /** The links in a row that have ended without progress. */
@@ -15,11 +17,12 @@ export class Patience {
   private readyAtMs = Infinity;
   private waitingSinceMs: number | null = null;
   private deadline: Timer | null = null;
+  private limitMs = 0;
 
-  /** @param onExpired called when commands have waited for `maxWaitMs` */
+  /** @param onExpired called when commands have waited for `maxWaitMs`, or for less during an outage */
   constructor(
     private readonly context: ProxyContext,
-    private readonly onExpired: () => void,
+    private readonly onExpired: (limitMs: number) => void,
   ) {}
 
   get retryDelayMs(): number {
@@ -50,12 +53,15 @@ export class Patience {
 
   /** @param head as for {@link onLinkLost} */
   startWaiting(head: number): void {
-    if (this.deadline !== null) return;
+    const { platform, settings, outage } = this.context;
+    const limitMs = Math.min(settings.maxWaitMs, outage === null ? Infinity : OUTAGE_WAIT_MS);
+    if (this.deadline !== null && limitMs === this.limitMs) return;
+    this.cancelDeadline();
+    this.limitMs = limitMs;
     if (this.readyAtMs !== Infinity && this.hasProgressed(head)) this.stopWaiting();
-    const { platform, settings } = this.context;
     this.waitingSinceMs ??= this.nowMs();
-    const remainingMs = Math.max(0, this.waitingSinceMs + settings.maxWaitMs - this.nowMs());
-    this.deadline = platform.timers.after(remainingMs, this.onExpired);
+    const remainingMs = Math.max(0, this.waitingSinceMs + limitMs - this.nowMs());
+    this.deadline = platform.timers.after(remainingMs, () => this.onExpired(limitMs));
   }
 
   reset(): void {

@@ -83,8 +83,8 @@ export class Upstream implements LegOwner, SetupOwner {
     const { context } = conversation;
     this.session = new ProxySession(conversation);
     this.unsentWrites = UnsentWrites.of(conversation.route, context.platform.timers);
-    this.patience = new Patience(context, () => {
-      this.giveUp(`within ${context.settings.maxWaitMs} ms`);
+    this.patience = new Patience(context, (limitMs) => {
+      this.giveUp(`within ${limitMs} ms`);
       owner.advance();
     });
   }
@@ -175,7 +175,7 @@ export class Upstream implements LegOwner, SetupOwner {
   giveUp(limit: string): void {
     const { conversation } = this;
     const { queue, route, context, replies } = conversation;
-    const problem = route.choose() === null ? route.problem : this.problem;
+    const problem = context.outage ?? (route.choose() === null ? route.problem : this.problem);
     // A link that is being prepared has got a state that these errors change.
     this.lose('it does not answer');
     this.settle(null);

@@ -4,9 +4,9 @@ import { damageFiles } from '../../simulator/serve/damage.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { findLostWrite } from '../../simulator/serve/served-rules.js';
-import { DIRECTORY, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
+import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { compressedSnapshot } from '../../support/newer-files.js';
-import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const LOG = /\.incr\.aof$/;
 const STATE = `${DIRECTORY}/member/member.json`;
@@ -391,14 +391,26 @@ describe.each([[[]], [['appendfsync everysec']]])('a master with a failing disk 
   );
 });
 
-test('a single member with a full disk says so at once, because nobody can take over', () => {
-  const world = withKey({ members: ['a'] });
-  MISTAKES['full disk'](world, 'a');
-  call(world, 'a', 'INCR', 'n');
-  const startMs = world.nowMs;
-  expect(call(world, 'a', 'INCR', 'n')).toBe('MISCONF');
-  expect(world.nowMs - startMs).toBeLessThan(500);
-});
+test.each([
+  ['a', ['a'], [], 'MASTERDOWN'],
+  ['abc', THREE.members, [], 'MASTERDOWN'],
+  ['a', ['a'], ['appendfsync everysec'], 'MISCONF'],
+])(
+  'with full disks at %s of %j, writes fail soon (%j), and resume with the disks',
+  (full, members, directives, code) => {
+    const world = withKey({ members, directives });
+    const ask = connect(world, 'a');
+    ask('AUTH', PASSWORD);
+    const mistakes = [...full].map((host) => MISTAKES['full disk'](world, host));
+    const startMs = world.nowMs;
+    call(world, 'a', 'INCR', 'other');
+    expect(ask('INCR', 'other')).toBe(code);
+    expect(world.nowMs - startMs).toBeLessThan(code === 'MISCONF' ? 500 : 10_000);
+    for (const { fix } of mistakes) fix();
+    untilReady(world, members);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(11);
+  },
+);
 
 test('a member with too few databases for its data keeps its files, and names the setting', () => {
   const world = withKey();

@@ -4,6 +4,7 @@ import type { Status } from '../../../../src/operations/monitoring/model/status.
 import { damageFiles } from '../../../simulator/serve/damage.js';
 import { MISTAKES } from '../../../simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';
+import { PASSWORD } from '../../../simulator/serve/served-world.js';
 import { statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';
 import {
@@ -175,7 +176,9 @@ describe('vedette serve', () => {
     const world = formed();
     for (const host of dead) world.kill(host);
     for (const host of full) MISTAKES['full disk'](world, host);
-    call(world, 'b', 'SET', 'key', 'value');
+    const ask = connect(world, 'b', 6379, 1000);
+    ask('AUTH', PASSWORD);
+    expect(ask('SET', 'key', 'value')).not.toBe('OK');
     world.advance(12_000);
     const text = flat(await statusAt(world, 'b'));
     expect(text).toContain('a cannot write to');

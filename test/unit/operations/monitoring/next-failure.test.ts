@@ -122,8 +122,8 @@ test('an election that waits for a slow disk is no reason to give up writes', as
   expect(text).not.toMatch(/may lack|empty (folder|data directory)|accept-loss/);
 });
 
-test('a group whose master has a hanging disk is at risk', async () => {
-  const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+test('with everysec a group whose master has a hanging disk is at risk', async () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'], directives: ['appendfsync everysec'] });
   world.advance(2000);
   world.virtualWorld.host('a').disk.faults.hang('.aof');
   world.advance(20_000);
