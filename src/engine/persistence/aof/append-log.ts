@@ -223,7 +223,7 @@ export class AppendLog implements PropagationSink {
     else if (!this.isSynced) this.syncIfDue();
     if (this.isSyncIntervalOver) this.checkpoint();
     const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
-    if (this.syncsRunning > 0 || this.isCheckpointing) logStall.noteRunning(steadyNowMs);
+    if (this.syncsRunning > 0) logStall.noteRunning(steadyNowMs);
     if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress || this.awaitsEarlierFile))
       logStall.noteWaiting(steadyNowMs);
     this.buffer.shrink();
@@ -445,10 +445,7 @@ export class AppendLog implements PropagationSink {
   private checkpoint(): void {
     if (this.isCheckpointing || this.isClosed || this.syncError !== null || this.journal.isCovered) return;
     this.isCheckpointing = true;
-    this.syncFiles([...this.earlierFiles, this.file], () => {
-      this.isCheckpointing = false;
-      this.server.logStall.noteProgress();
-    });
+    this.syncFiles([...this.earlierFiles, this.file], () => (this.isCheckpointing = false));
   }
 
   private startSync(
