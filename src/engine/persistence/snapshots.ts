@@ -103,6 +103,7 @@ export class Snapshots {
 
   /** The version of a snapshot of the present dataset for a reader. */
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
+    this.server.catchUp();
     const found = newestExtendedKey(this.server.keyspace);
     return found === null ? this.classicVersion : versionOfKey(found, reader);
   }
@@ -125,6 +126,7 @@ export class Snapshots {
     purpose: 'transfer' | 'base' | 'file',
   ): SnapshotFrame {
     const { server } = this;
+    server.catchUp();
     const aux = auxFields({
       redisVersion: REDIS_VERSION,
       nowMs: server.platform.clock.nowMs(),
@@ -156,6 +158,7 @@ export class Snapshots {
     backLengths = configuredBackLengths(this.server.config),
   ): SnapshotWalk {
     const { keyspace, platform } = this.server;
+    this.server.catchUp();
     this.fingerprintWalk?.abort();
     const walk = new SnapshotWalk(
       keyspace,

@@ -247,6 +247,8 @@ export class Server {
   private commandsBeforeTurn = 0;
   private evictedBeforeTurn = 0;
   private expiryTimer: Timer | null = null;
+  /** Executes the writes that a replica has only logged so far; null without any. See {@link catchUp}. */
+  deferredWork: (() => void) | null = null;
   private cronRuns = 0;
   readonly listeners: Listener[] = [];
 
@@ -375,6 +377,11 @@ export class Server {
     if (this.turnBeganMs >= 0) return;
     this.turnBeganMs = monotonicMs;
     this.commandsBeforeTurn = this.statistics.totalCommandsProcessed;
+  }
+
+  /** Brings the dataset up to the replication offset. Called between two commands, before anything reads the dataset. */
+  catchUp(): void {
+    if (this.deferredWork !== null) this.deferredWork();
   }
 
   /** Schedules writing of a client's output for the end of this turn. The client calls it. */
@@ -507,6 +514,7 @@ export class Server {
       return;
     }
     this.beginTurn();
+    this.catchUp();
     const beganMs = this.platform.clock.monotonicMs();
     this.cronRuns++;
     const { nowMs } = this;

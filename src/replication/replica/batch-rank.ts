@@ -10,17 +10,26 @@ import type { Server } from '../../engine/server/server.js';
 export const NO_RANK = -1;
 
 /** Lower is better, in the order of an election: priority, zone, handicap. */
-export function batchRank({ config: { values }, dispatcher, steadyNowMs, mode }: Server): number {
+export function batchRank(server: Server): number {
+  const { values } = server.config;
   const priority = values['replica-priority'];
   const zone = values['availability-zone'];
-  const isNode = mode === 'cluster';
-  const hasReaders = steadyNowMs - dispatcher.dataUsedAtMs < LONG_ABSENCE_MS;
+  const isNode = server.mode === 'cluster';
   const mayLead = isNode ? !values['cluster-replica-no-failover'] : priority > 0;
   // Only sentinels know which zone they prefer.
   const isZoneUnclear = zone !== '' && !isNode && values['durable-election-timeout'] === 0;
-  if (hasReaders || !mayLead || isZoneUnclear) return NO_RANK;
+  if (hasReaders(server) || !mayLead || isZoneUnclear) return NO_RANK;
   const isPreferred =
     zone !== '' && zone === (isNode ? values['cluster-preferred-zone'] : values['durable-preferred-zone']);
   const place = 2 * (isNode ? 0 : priority) + (isPreferred ? 0 : 1);
   return place * (GREATEST_HANDICAP + 1) + values['durable-handicap'];
+}
+
+/** Whether somebody could notice that writes are executed later than they arrive (deferred-writes.ts). */
+export function isObserved(server: Server): boolean {
+  return hasReaders(server) || server.monitors.size > 0 || !server.config.values['replica-read-only'];
+}
+
+function hasReaders({ dispatcher, steadyNowMs }: Server): boolean {
+  return steadyNowMs - dispatcher.dataUsedAtMs < LONG_ABSENCE_MS;
 }

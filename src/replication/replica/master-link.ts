@@ -22,6 +22,7 @@ import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { Attempts } from './attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
+import { isObserved } from './batch-rank.js';
 import { LinkHandler } from './link-handler.js';
 import { release, STATE_NAMES, type LinkState } from './link-state.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
@@ -527,6 +528,7 @@ export class MasterLink {
   private pacerOf(state: LinkState & { kind: 'connected' }): StreamPacer {
     return {
       mayYield: () => this.isUp && this.owner.member.hasDurableMaster,
+      mayDefer: () => this.isUp && this.owner.member.hasDurableMaster && !isObserved(this.server),
       onYield: () => {
         this.lastIoMs = this.server.steadyClock.nowMs();
         // A spool takes the stream meanwhile, and has its own limit.

@@ -95,6 +95,7 @@ export class Dispatcher {
    * @param named the entry for the command's name in the table
    */
   process(client: Client, request: Request, named = this.server.commands.findRequested(request)): void {
+    this.server.catchUp();
     const { session } = client;
     if (session !== null) {
       if (!session.beginCommand(request, named)) return;
@@ -138,12 +139,17 @@ export class Dispatcher {
     this.depthOfRuns--;
     this.timing.endRun();
     pipeline.next(client);
-    client.command = pipeline.command!;
-    this.count(client, multi, client.reply.errorCount);
-    this.count(client, client.command, client.reply.errorCount);
+    this.countImplied(client, multi);
+    this.countImplied(client, pipeline.command!);
     this.endUnitOf(client, false);
     if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();
     return true;
+  }
+
+  /** Counts the MULTI or EXEC of a transaction whose commands are executed without a queue. */
+  countImplied(client: Client, command: Command): void {
+    client.command = command;
+    this.count(client, command, client.reply.errorCount);
   }
 
   /** Replies with an error to a command whose encoding exceeds a limit. */
