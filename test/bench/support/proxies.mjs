@@ -4,7 +4,7 @@ import { executablePath } from '../../../dist/apps/topologies/programs.js';
 import { until } from './harness.mjs';
 
 /** Starts the program that `commandAt` returns for a free port, and resolves when it answers. */
-async function startProgram(pool, commandAt) {
+export async function startProgram(pool, commandAt) {
   const address = { host: '127.0.0.1', port: await pool.freePort() };
   const program = await pool.start('vedette', [], { address, command: commandAt(String(address.port)) });
   await until(() => program.call('PING'));
