@@ -17,8 +17,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import { beginsWithSnapshot } from '../../data/rdb/magic.js';
 import { isWord, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { presentSegments } from '../../engine/persistence/aof/journal/files.js';
-import { completeLog } from './complete-log.js';
+import { CrashJournal } from './crash-journal.js';
 import { RdbCheck } from './check-rdb.js';
 import { fileBlocks, truncateFile } from './file-blocks.js';
 import { checksumLine, FileChecksums } from '../../engine/persistence/aof/file-checksums.js';
@@ -110,12 +109,17 @@ export class LogCheck {
   }
 
   private async completeFromJournal(path: string, manifest: Manifest | null): Promise<void> {
-    const { disk } = this.platform;
-    if (presentSegments(disk, path).length === 0) return;
-    const error = await completeLog(disk, path, manifest ?? this.readManifest(path), (text) =>
-      this.print(text),
+    const journal = this.journalOf(path);
+    if (!journal.exists) return;
+    const error = await journal.completeLog(
+      manifest ?? this.readManifest(path),
+      this.options.acceptsEdits === true,
     );
     if (error !== null) this.fail(`Cannot complete the AOF from its journal: ${systemErrorText(error)}`);
+  }
+
+  private journalOf(manifestPath: string): CrashJournal {
+    return new CrashJournal(this.platform.disk, manifestPath, (text) => this.print(text));
   }
 
   private async checkWatermark(path: string, manifest: Manifest): Promise<void> {
@@ -132,6 +136,9 @@ export class LogCheck {
   }
 
   private async truncate(path: string, sizeBytes: number): Promise<void> {
+    const journal = this.journalOf(manifestPathOf(path));
+    const error = journal.exists ? await journal.invalidate() : null;
+    if (error !== null) this.fail(`Cannot rename the AOF journal: ${systemErrorText(error)}`);
     await truncateFile(this.platform.disk, path, sizeBytes);
     this.acceptLength(manifestPathOf(path));
   }

@@ -509,7 +509,7 @@ export class Aof implements RewrittenLog {
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
         backlog: this.backlog,
         maySkipSync: () => this.maySkipSync,
-        mayUseJournal: () => this.state === 'on' && this.closingLogs === 0,
+        mayUseJournal: () => this.state === 'on' && this.closingLogs === 0 && !server.shutdown.isInProgress,
         onProblem: (problem) => {
           if (this.log === log && (problem !== null || !this.isReplacing)) this.setProblem(problem);
         },

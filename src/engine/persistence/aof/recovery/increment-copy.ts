@@ -17,6 +17,8 @@ type Done = (error: Error | null) => void;
 export class IncrementCopy {
   private readonly reader = new CommandReader();
   private readonly checksums = new FileChecksums();
+  /** The end of the first wrong checksum. */
+  private mismatchEnd: number | null = null;
 
   /** @param syncedBytes corruption before this offset has another cause, and is left for the load to report */
   constructor(
@@ -62,31 +64,37 @@ export class IncrementCopy {
     );
   }
 
+  /** A later checksum may accept an edit, so only a malformed file is not read to its end. */
   private verify(block: Buffer): void {
     const { reader, checksums } = this;
-    if (this.isCorrupt) return;
+    if (reader.malformation !== null) return;
     reader.feed(block);
-    while (!this.isCorrupt) {
+    while (reader.malformation === null) {
       const start = reader.wholeBytes;
       const kind = reader.next();
       if (kind === 'more') return;
-      if (kind === 'annotation')
-        checksums.take(reader.annotation, reader.checksumAt(start), reader.wholeBytes);
+      if (kind !== 'annotation') continue;
+      checksums.take(reader.annotation, reader.checksumAt(start), reader.wholeBytes);
+      this.mismatchEnd = checksums.mismatch === null ? null : (this.mismatchEnd ?? reader.wholeBytes);
     }
   }
 
-  private get isCorrupt(): boolean {
-    return this.reader.malformation !== null || this.checksums.mismatch !== null;
+  /** The length before the hole; null without one. A start that has failed to sync the file does not know its synced part. */
+  private get intactBytes(): number | null {
+    const { reader, checksums, mismatchEnd, syncedBytes } = this;
+    if (mismatchEnd === null && reader.malformation === null) return null;
+    if ((mismatchEnd ?? reader.wholeBytes + 1) <= syncedBytes) return null;
+    const knownBytes = Math.max(syncedBytes, checksums.verifiedBytes);
+    return knownBytes === 0 && mismatchEnd === null ? reader.wholeBytes : knownBytes;
   }
 
   /** Writes in later files depend on those behind the hole, so then the load reports it too. */
   private cutHole(copy: TemporaryFile, done: Done): void {
-    const { server, directory, increment, syncedBytes } = this;
+    const { server, directory, increment, intactBytes } = this;
     const isLast = directory.manifest.increments.every(
       ({ name, sequence }) => sequence <= increment.sequence || directory.sizeOf(name) === 0,
     );
-    if (!this.isCorrupt || this.reader.wholeBytes < syncedBytes || !isLast) return done(null);
-    const intactBytes = Math.max(syncedBytes, this.checksums.verifiedBytes);
+    if (intactBytes === null || !isLast) return done(null);
     saveEnd(server.platform.disk, directory, increment.name, intactBytes, (outcome) => {
       if (typeof outcome !== 'string') return done(outcome);
       server.log.warning(

@@ -15,11 +15,20 @@ import { readRange } from './read-file.js';
 
 type Done = (error: Error | null) => void;
 
+/**
+ * How the AOF relates to its journal.
+ *
+ * - `obsolete`: the journal is empty, or a rewrite has replaced its increment.
+ * - `missing`: the manifest names the increment, but there is no such file.
+ * - `mismatch`: the increment or the manifest is not the one that was journaled.
+ * - `complete`, `short`, `zeroed`: the increment has all journaled bytes, lacks their end, or has zeros in the place of some.
+ */
+export type JournalState = 'obsolete' | 'missing' | 'mismatch' | 'complete' | 'short' | 'zeroed';
+
 export class JournalReplay {
-  /** The end of the journaled bytes, once an increment has them all. */
-  completed: { readonly sequence: number; readonly endOffset: number } | null = null;
-  /** The increment is not the one that was journaled. */
-  isMismatch = false;
+  /** The result of {@link compare}. */
+  state: JournalState = 'obsolete';
+  private target: { readonly path: string; readonly journaled: JournaledBytes } | null = null;
 
   /** @param report gets a sentence for the operator */
   constructor(
@@ -28,72 +37,98 @@ export class JournalReplay {
     private readonly report: (text: string) => void,
   ) {}
 
-  /** Adds the missing bytes, and syncs the increment. No server may be using the files. */
-  run({ increments }: Manifest, done: Done): void {
-    const { disk } = this;
+  /** Up to here the increment is durable after {@link apply}. */
+  syncedBytesOf(sequence: number): number {
+    const journaled = this.target?.journaled;
+    return journaled?.sequence === sequence ? journaled.offset + journaled.bytes.length : 0;
+  }
+
+  /** Only reads. */
+  compare({ increments, incrementSequence }: Manifest, done: Done): void {
+    const { disk, manifestPath } = this;
     let journaled: JournaledBytes | null;
     try {
       journaled = lastJournaledBytes(
-        presentSegments(disk, this.manifestPath).map((path) => disk.readFileSync(path)),
+        presentSegments(disk, manifestPath).map((path) => disk.readFileSync(path)),
       );
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return done(error);
     }
-    const increment = increments.find(({ sequence }) => sequence === journaled?.sequence);
-    if (journaled === null || increment === undefined) return done(null);
-    const path = `${dirname(this.manifestPath)}/${textFromBytes(increment.name)}`;
-    // The load reports a missing file.
-    if (disk.statusSync(path) === null) return done(null);
-    this.compare(path, journaled, done);
+    if (journaled === null) return done(null);
+    const { sequence } = journaled;
+    if (sequence > incrementSequence) return this.noteMismatch(manifestPath, done);
+    const increment = increments.find((each) => each.sequence === sequence);
+    if (increment === undefined) return done(null);
+    const path = `${dirname(manifestPath)}/${textFromBytes(increment.name)}`;
+    if (disk.statusSync(path) !== null) return this.compareBytes(path, journaled, done);
+    this.state = 'missing';
+    done(null);
   }
 
-  private compare(path: string, journaled: JournaledBytes, done: Done): void {
+  /** Adds the bytes that {@link compare} has missed, and syncs the increment. No server may be using the files. */
+  apply(done: Done): void {
+    const { disk, manifestPath, state, target } = this;
+    if (target === null) return done(null);
+    const { path, journaled } = target;
+    const { sequence, offset, bytes } = journaled;
+    disk.open(path, 'update', (openError, handle) => {
+      if (handle === null) return done(openError);
+      const end: Done = (error) => {
+        if (error === null && state !== 'complete')
+          this.report(`Completed ${path} up to byte ${offset + bytes.length} from the AOF journal.`);
+        handle.close(() => done(error));
+      };
+      const sync = (): void => new FailedSyncs(disk, () => manifestPath).sync(handle, sequence, end);
+      if (state === 'complete') return sync();
+      handle.seek(offset);
+      handle.write(bytes, (error) => (error === null ? sync() : end(error)));
+    });
+  }
+
+  /** Renames the journal durably, because it may have the only copy of some writes. */
+  setAside(done: Done): void {
+    const { disk, manifestPath } = this;
+    try {
+      for (const path of presentSegments(disk, manifestPath)) {
+        disk.renameSync(path, `${path}.unused`);
+        this.report(`Renamed ${path} to ${path}.unused`);
+      }
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return done(error);
+    }
+    disk.syncDirectory(dirname(manifestPath), done);
+  }
+
+  private compareBytes(path: string, journaled: JournaledBytes, done: Done): void {
     const { offset, bytes } = journaled;
     const present = Buffer.alloc(bytes.length);
     let length = 0;
     const take = (block: Buffer): void => void (length += block.copy(present, length));
+    const noteMatch = (state: JournalState): void => {
+      this.state = state;
+      this.target = { path, journaled };
+      done(null);
+    };
     readRange(this.disk, path, { start: offset, end: offset + bytes.length }, take, (error) => {
       if (error !== null) return done(error);
-      if (present.equals(bytes)) return this.finish(path, journaled, false, done);
-      if (present.some((byte, at) => byte !== 0 && byte !== bytes[at])) return this.ignore(path, done);
-      this.checkBeginning(path, journaled, done);
-    });
-  }
-
-  private checkBeginning(path: string, journaled: JournaledBytes, done: Done): void {
-    let checksum = EMPTY_CHECKSUM;
-    const take = (block: Buffer): void => void (checksum = extendChecksum(checksum, block));
-    readRange(this.disk, path, { start: 0, end: journaled.offset }, take, (error) => {
-      if (error !== null) done(error);
-      else if (checksum === journaled.prefixChecksum) this.finish(path, journaled, true, done);
-      else this.ignore(path, done);
+      if (present.equals(bytes)) return noteMatch('complete');
+      if (present.some((byte, at) => byte !== 0 && byte !== bytes[at])) return this.noteMismatch(path, done);
+      let checksum = EMPTY_CHECKSUM;
+      const extend = (block: Buffer): void => void (checksum = extendChecksum(checksum, block));
+      readRange(this.disk, path, { start: 0, end: offset }, extend, (prefixError) => {
+        if (prefixError !== null) done(prefixError);
+        else if (checksum !== journaled.prefixChecksum) this.noteMismatch(path, done);
+        else noteMatch(length < bytes.length ? 'short' : 'zeroed');
+      });
     });
   }
 
   /** The checksums and the watermark of the AOF decide whether it may be loaded. */
-  private ignore(path: string, done: Done): void {
-    this.isMismatch = true;
-    this.report(`The AOF journal is not used, because ${path} has been changed or replaced since.`);
+  private noteMismatch(path: string, done: Done): void {
+    this.state = 'mismatch';
+    this.report(`The AOF journal is not used, because it does not match ${path}.`);
     done(null);
-  }
-
-  private finish(path: string, journaled: JournaledBytes, isIncomplete: boolean, done: Done): void {
-    const { disk, manifestPath } = this;
-    const { sequence, offset, bytes } = journaled;
-    const endOffset = offset + bytes.length;
-    disk.open(path, 'update', (openError, handle) => {
-      if (handle === null) return done(openError);
-      const end: Done = (error) => {
-        if (error === null) this.completed = { sequence, endOffset };
-        if (error === null && isIncomplete)
-          this.report(`Completed ${path} up to byte ${endOffset} from the AOF journal.`);
-        handle.close(() => done(error));
-      };
-      const sync = (): void => new FailedSyncs(disk, () => manifestPath).sync(handle, sequence, end);
-      if (!isIncomplete) return sync();
-      handle.seek(offset);
-      handle.write(bytes, (error) => (error === null ? sync() : end(error)));
-    });
   }
 }

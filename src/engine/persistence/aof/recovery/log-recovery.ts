@@ -49,23 +49,17 @@ export class LogRecovery {
       done(error && describe(error));
     };
     loading.begin(0, false);
-    replay.run(directory.manifest, (error) => (error === null ? this.replace(failures, end) : end(error)));
+    const repair: Done = (error) => (error === null ? this.replace(failures, end) : end(error));
+    replay.compare(directory.manifest, (error) =>
+      // The load reports a missing file, and the journal stays for its return.
+      error !== null || replay.state === 'missing' ? end(error) : replay.apply(repair),
+    );
   }
 
-  /** A journal that does not fit the AOF may have the only copy of some writes. */
   private cleanUp(done: Done): void {
-    const { server, directory, replay } = this;
-    const { disk } = server.platform;
-    try {
-      for (const path of replay.isMismatch ? presentSegments(disk, directory.manifestPath) : []) {
-        disk.renameSync(path, `${path}.unused`);
-        server.log.warning(`It is kept in ${path}.unused`);
-      }
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-      return done(error);
-    }
-    directory.forgetCrash(done);
+    const { directory, replay } = this;
+    if (replay.state !== 'mismatch') return directory.forgetCrash(done);
+    replay.setAside((error) => (error === null ? directory.forgetCrash(done) : done(error)));
   }
 
   private replace(failures: readonly FailedSync[], done: Done): void {
@@ -78,7 +72,7 @@ export class LogRecovery {
     if (increment === undefined || directory.sizeOf(increment.name) === null) return next(null);
     const syncedBytes = failures.reduce(
       (most, each) => (each.sequence === sequence ? Math.max(most, each.syncedBytes) : most),
-      replay.completed?.sequence === sequence ? replay.completed.endOffset : 0,
+      replay.syncedBytesOf(sequence),
     );
     new IncrementCopy(server, directory, increment, syncedBytes).run(next);
   }

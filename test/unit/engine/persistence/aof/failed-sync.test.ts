@@ -1,6 +1,8 @@
 /** A failed fsync drops its pages, and nothing shows that before a reboot. */
 import { beforeEach, expect, it } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
+import { EMPTY_CHECKSUM, extendChecksum } from '../../../../../src/engine/persistence/aof/checksum.js';
+import { checksumLine } from '../../../../../src/engine/persistence/aof/file-checksums.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../../support/logged-server.js';
 import { ErrorReply } from '../../../../support/resp.js';
 
@@ -29,6 +31,11 @@ function failSync(appendfsync: string, path = '1.incr'): { server: LoggedServer;
   expect(server.call('SET', 'during', '1')).toBe('OK');
   world.advance(1500);
   return { server, endFault };
+}
+
+function acceptEdit(text: string): string {
+  const edited = text.replace('$1\r\na', '$1\r\nz');
+  return edited + checksumLine(extendChecksum(EMPTY_CHECKSUM, Buffer.from(edited, 'latin1'))).latin1Slice();
 }
 
 function expectAllAfterReboot(server: LoggedServer): void {
@@ -86,6 +93,20 @@ it('after a reboot the log ends before the hole, as after a power failure', () =
   const restarted = start('everysec');
   expect(restarted.call('MGET', 'before', 'during')).toEqual(['1', null]);
   expect(restarted.logged.join('\n')).toContain('A failed fsync has left a hole');
+});
+
+it.each([
+  ['without checksums', 'no', (text: string) => text],
+  ['with an accepted edit', 'yes', acceptEdit],
+])('a hole that a failed start has left costs no synced write of a file %s', (_title, hasChecksums, edit) => {
+  const directives = { appendfsync: 'no', 'aof-checksum': hasChecksums };
+  const first = LoggedServer.started(world, directives);
+  for (const key of ['a', 'before']) first.call('SET', key, '1');
+  first.process.kill();
+  const synced = edit(first.file('1.incr.aof'));
+  first.disk.put(`${LOG_DIRECTORY}/appendonly.aof.1.incr.aof`, `${synced}\0\0\0$1\r\n1\r\n`);
+  first.disk.put(`${LOG_DIRECTORY}/appendonly.aof.1.failed-sync-0`, '');
+  expect(LoggedServer.started(world, directives).call('GET', 'before')).toBe('1');
 });
 
 it('corruption of the synced part is not taken for that hole', () => {

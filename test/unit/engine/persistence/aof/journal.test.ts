@@ -66,6 +66,18 @@ describe('after a power failure', () => {
     expect(journalFiles()).toEqual(['appendonly.aof.journal-a.unused', 'appendonly.aof.journal-b.unused']);
   });
 
+  it('an older manifest does not cost the journal', () => {
+    const server = start();
+    const older = server.manifest;
+    server.call('CONFIG', 'SET', 'aof-disable-auto-gc', 'yes');
+    server.rewrite();
+    for (const key of ['a', 'b', 'c', 'last']) server.call('SET', key, 'journaled');
+    losePower();
+    server.disk.put(`${PREFIX}.manifest`, older);
+    new LoggedServer(world).load();
+    expect(server.file('journal-a.unused') + server.file('journal-b.unused')).toContain('last');
+  });
+
   it('an edit of the journaled part is not overwritten', () => {
     const server = withJournaledWrite();
     server.process.kill();
