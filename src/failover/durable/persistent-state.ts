@@ -49,6 +49,10 @@ export function withoutClaim(text: string): string {
   return fields === null ? text : `${JSON.stringify({ ...fields, claim: undefined }, null, 2)}\n`;
 }
 
+export function withoutWrittenClaim(text: string): string {
+  return readClaim(parseJsonObject(text)?.claim)?.kind === 'written' ? withoutClaim(text) : text;
+}
+
 /** Null for text that no release writes. */
 export function parseState(text: string): PersistentState | null {
   const fields = parseJsonObject(text);

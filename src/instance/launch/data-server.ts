@@ -28,6 +28,7 @@ import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
+import { checkFailedSyncs } from '../../replication/group/failed-sync-claim.js';
 import { checkLogLength } from '../../replication/group/truncated-log.js';
 
 export interface DataService extends Service {
@@ -103,13 +104,16 @@ export function composeDataServer(parts: ServiceParts): DataService {
         if (problem === null && cluster !== null) cluster.start(done);
         else done(problem);
       };
-      persistence.aof.recover((failure) => {
+      const load = (failure: string | null): void => {
         const problem = failure ?? checkLogLength(server, persistence.aof);
         if (problem !== null) return onLoaded(problem, null);
         replication.rewind.beforeLoad((loads) =>
           loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
         );
-      });
+      };
+      const claimProblem = checkFailedSyncs(server, persistence.aof);
+      if (claimProblem === null) persistence.aof.recover(load);
+      else load(claimProblem);
       warmUpConfigRewrite(server);
       learnAddressesOfGroup(server, replication);
     },

@@ -3,12 +3,18 @@ import { expect, test } from 'vitest';
 import { CheckedGroup } from '../../../support/checked-group.js';
 import { DEAD_WRITE } from '../../../support/parted-group.js';
 
+function withoutRareWrite(text: string): string {
+  return text.slice(0, text.lastIndexOf('*3', text.indexOf('rare')));
+}
+
 test.each(['everysec', 'always'] as const)(
   'with %s a truncated log stays incomplete over restarts, and the group waits',
   (fsync) => {
     const group = new CheckedGroup({ fsync });
     group.killWithRareWrite();
-    group.editLog('b', 'rare', (text) => text.slice(0, text.lastIndexOf('*3', text.indexOf('rare'))));
+    group.editLog('b', 'rare', withoutRareWrite);
+    for (const [path] of group.filesOf('b'))
+      if (path.includes('.journal-')) group.member('b').host.disk.unlink(path);
     group.each('b', 'start');
     group.until(() => group.stateOf('b')!.hasStarted);
     group.each('b', 'kill');
@@ -20,6 +26,15 @@ test.each(['everysec', 'always'] as const)(
     expect(group.call('b', 'EXISTS', 'rare')).toBe(1);
   },
 );
+
+test('a log whose journal has the truncated writes is whole again', () => {
+  const group = new CheckedGroup({ fsync: 'always' });
+  group.killWithRareWrite();
+  group.editLog('b', 'rare', withoutRareWrite);
+  group.each('bc', 'start');
+  group.write();
+  expect(group.call(group.masters[0], 'EXISTS', 'rare')).toBe(1);
+});
 
 test('a log that is truncated while its server runs is rewritten', () => {
   const group = new CheckedGroup();

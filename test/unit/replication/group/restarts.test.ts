@@ -39,6 +39,14 @@ function reboot(group: Group, name: string): void {
   host.powerOn();
 }
 
+/** The write is not synced, and no new log can be written until this returns. */
+function failSyncs(group: Group, path = 'appendonly'): void {
+  const end = group.virtualWorld.host('c').disk.faults.add({ operation: 'sync', code: 'EIO', path });
+  group.call('a', 'SET', 'key', 'acknowledged');
+  group.untilHolds(() => group.service('c').server.persistenceStatus.aofRewriteFailuresInARow > 0);
+  end();
+}
+
 function editLog(group: Group, edit: (text: string) => string): void {
   const { disk } = group.virtualWorld.host('c');
   disk.put(LOG, edit(disk.text(LOG)!));
@@ -128,12 +136,26 @@ describe('a restarted replica keeps its id, and is', () => {
       'an fsync that has failed',
       EVERYSEC,
       (group) => {
-        const end = group.virtualWorld
-          .host('c')
-          .disk.faults.add({ operation: 'sync', code: 'EIO', path: 'incr' });
-        group.advance(1500);
-        end();
-        group.advance(3000);
+        failSyncs(group);
+        group.kill('c');
+      },
+    ],
+    [
+      'recovering',
+      'an fsync that has failed on a disk that saves no claim either',
+      EVERYSEC,
+      (group) => {
+        failSyncs(group, '');
+        group.kill('c');
+      },
+    ],
+    [
+      'whole',
+      'it has replaced the log whose fsync had failed',
+      EVERYSEC,
+      (group) => {
+        failSyncs(group);
+        group.advance(6000);
         group.kill('c');
       },
     ],

@@ -188,7 +188,10 @@ describe('there are no batches', () => {
 describe('with appendfsync always', () => {
   function syncingGroup(...fsyncsMs: number[]): BusyGroup {
     const group = new BusyGroup(ABC, ['appendonly yes', 'appendfsync always']);
-    ABC.forEach((name, index) => (group.virtualWorld.host(name).disk.syncLatency = fsyncsMs[index]!));
+    // Only the fsyncs take time. A journal that grows makes many writes, each of which would stall its server.
+    ABC.forEach((name, index) =>
+      Object.assign(group.virtualWorld.host(name).disk, { syncLatency: fsyncsMs[index], latency: 0 }),
+    );
     group.write(300);
     return group;
   }
