@@ -100,6 +100,19 @@ export const powerFailureBetweenCuts: Story = () => {
   return group.awaitReturn() && 'returned-data';
 };
 
+/** The unconfirmed write is also in the journal of `a`. It must be gone when `a` has loaded its shortened log. */
+export const journaledDeadWrite: Story = () => {
+  const group = new PartedGroup({ fsync: 'always' }).watch();
+  const heal = group.part(DEAD_WRITE);
+  if (!group.filesOf('a').some(([path, text]) => path.includes('.journal-') && text.includes('\ndead')))
+    throw new Error('The unconfirmed write is not in the journal');
+  heal();
+  group.until(() => group.stage === 'loading');
+  group.until(() => group.stage === 'idle');
+  if (group.service('a').server.keyspace.databases[0].exists('dead')) return 'returned-data';
+  return group.awaitReturn() && 'returned-data';
+};
+
 /** No proxy resumes the session, so the successor still has it when `a` returns. */
 export const unconfirmedWriteInSession: Story = () => {
   const group = new PartedGroup();

@@ -56,6 +56,7 @@ import { checkStalePromotion } from './stale-promotion.js';
 import { checkStandstill } from './standstill.js';
 import { checkSteadyMaster } from './steady-master.js';
 import { checkStreamPrefix } from './stream-prefix.js';
+import { checkSyncedLog } from './synced-log.js';
 import { checkTrueAlarms } from './true-alarms.js';
 import { checkUnrelatedGroup } from './unrelated-group.js';
 import { checkWaitPromise } from './wait-promise.js';
@@ -105,6 +106,7 @@ export function installCheckers(scene: Scene): void {
   checkRecoveryFromLog(scene);
   checkRecoveryFromSnapshot(scene);
   checkCleanShutdown(scene);
+  checkSyncedLog(scene);
   checkLogPosition(scene);
   checkReturnedData(scene);
   checkAcknowledgedWrites(scene);

@@ -1,5 +1,6 @@
 /** All faults of a run, as data: kind, target, time and duration. plan/ draws them, injection.ts applies them. */
 import type { DiskOperation } from '../../../src/base/platform/virtual/index.js';
+import type { LogStep } from '../run/log-steps.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
@@ -79,8 +80,8 @@ export type FaultDetail =
   | { readonly kind: 'kill'; readonly target: string }
   /** An operator stops the process with `SIGTERM` or a SHUTDOWN command. It is restarted at the end, or when it has exited. */
   | { readonly kind: 'shutdown'; readonly target: string; readonly how: string }
-  /** A member of `vedette serve` stops in order, and then its machine boots. */
-  | { readonly kind: 'reboot'; readonly target: string }
+  /** A member of `vedette serve` stops in order, and then its machine boots. Only with `flushesDisk` does it keep the unsynced data. */
+  | { readonly kind: 'reboot'; readonly target: string; readonly flushesDisk?: true }
   /** One process of a member ends as by SIGKILL. The member has to start it again. */
   | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server'; readonly shard?: number }
   /** SIGSTOP for one process of a member. */
@@ -178,6 +179,8 @@ export type FaultDetail =
       readonly code: 'EIO' | 'ENOSPC';
       /** Only for paths that contain this text; absent: for all. */
       readonly path?: string;
+      /** The number of operations that fail; absent: all. */
+      readonly times?: number;
     }
   /** No fsync returns on the target's disk. With `path`, only for paths that contain this text. */
   | { readonly kind: 'disk-hang'; readonly target: string; readonly path?: string }
@@ -215,6 +218,8 @@ export type Fault = FaultDetail & {
   readonly afterRewindMs?: number;
   /** The same until slots of a group with `--shards` begin to move. */
   readonly afterMoveMs?: number;
+  /** The same until any server begins this step with its AOF. */
+  readonly afterStep?: { readonly step: LogStep; readonly delayMs: number };
   /** If present, `atMs` counts from the start of the first process, so the fault hits a topology that is being built. */
   readonly isFromStart?: true;
 };

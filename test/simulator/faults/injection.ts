@@ -141,11 +141,13 @@ export class Injection {
   }
 
   private aim(fault: Fault): void {
-    const { afterSnapshotMs, afterRewindMs, afterMoveMs } = fault;
+    const { afterSnapshotMs, afterRewindMs, afterMoveMs, afterStep } = fault;
     if (this.scene.isHealed) return;
     if (afterRewindMs !== undefined) this.scene.once('rewinding', () => this.postpone(fault, afterRewindMs));
     else if (afterMoveMs !== undefined)
       this.scene.once('slots-leaving', () => this.postpone(fault, afterMoveMs));
+    else if (afterStep !== undefined)
+      this.scene.once(`log: ${afterStep.step}`, () => this.postpone(fault, afterStep.delayMs));
     else if (afterSnapshotMs === undefined) this.begin(fault);
     else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
   }
@@ -372,9 +374,9 @@ export class Injection {
   }
 
   private failDisk(member: SimulatedMember, fault: Extract<Fault, { kind: 'disk' }>): Undo {
-    const { operation, code, path } = fault;
+    const { operation, code, path, times } = fault;
     const { losses, world } = this.scene;
-    const remove = world.virtualWorld.host(member.name).disk.faults.add({ operation, code, path });
+    const remove = world.virtualWorld.host(member.name).disk.faults.add({ operation, code, path, times });
     let isActive = true;
     if (losersOf(fault).length > 0) losses?.expectEnd(member, () => isActive);
     return () => {

@@ -28,7 +28,7 @@ export function drawShardedPlan(seed: string, families?: readonly string[]): Ser
   return {
     ...plan,
     changeEveryMs: plan.changeEveryMs && 1000,
-    faults: faults.some(losesDisk) ? faults.map((fault) => confinedTo(victim, fault)) : faults,
+    faults: faults.some(losesDisk) ? faults.map((fault) => confinedTo(victim, fault, plan)) : faults,
   };
 }
 
@@ -37,7 +37,8 @@ function losesDisk(fault: Fault): boolean {
 }
 
 /** A shard may need `accept-loss` if one machine loses its disk and another one any data. */
-function confinedTo(target: string, fault: Fault): Fault {
+function confinedTo(target: string, fault: Fault, { topology }: ServedPlan): Fault {
+  if (topology.persistence === 'aof-always' && !losesDisk(fault)) return fault;
   if (fault.kind === 'blackout') return { ...fault, targets: [target] };
   const losesData = ['replacement', 'relocation', 'power-loss', 'reboot', 'disk'].includes(fault.kind);
   return losesData && 'target' in fault ? { ...fault, target } : fault;

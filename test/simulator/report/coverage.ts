@@ -88,8 +88,10 @@ export function countCoverage(scene: Scene): Coverage {
 }
 
 function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
+  scene.on('log: failed sync', () => count('failed fsyncs of an AOF'));
   scene.on('fault', (fault) => {
     if (fault.kind === 'outage') count(`outages: ${fault.how}`);
+    if (fault.afterStep !== undefined) count(`faults aimed at the AOF: ${fault.afterStep.step}`);
     if (fault.kind === 'disk-hang') count('hanging disks');
     if (fault.kind === 'renumbering') count('changes of all addresses');
     if (fault.kind === 'new-identity') count('nodes with a new id');

@@ -114,12 +114,12 @@ export class DataLosses {
     }
   }
 
-  /** With `appendfsync always` a group keeps its promise although all servers stop, also during an earlier outage. */
+  /** With `appendfsync always` a group keeps its promise although all servers stop, also while it recovers from an earlier fault. */
   noteOutage(members: readonly SimulatedMember[]): void {
     const { topology, faults } = this.scene.plan;
     this.forgetRecovered();
     const isLogged = topology.persistence === 'aof-always' && faults.every(({ kind }) => kind !== 'setting');
-    if (!isLogged || this.lost.size > 0 || this.endingNames().length > 0) return;
+    if (!isLogged || this.endingNames().length > 0) return;
     for (const { name, kind, isRunning } of members)
       if (kind === 'server' && isRunning) this.inSafeOutage.add(name);
   }

@@ -36,6 +36,7 @@ import { DataLosses } from './data-losses.js';
 import { DurableMode } from './durable-mode.js';
 import { Histories } from './histories.js';
 import { observeKeyMoves } from './key-moves.js';
+import { observeLogSteps, type LogStep } from './log-steps.js';
 import { LossWindows } from './loss-windows.js';
 import type { SlotMoveStage } from './slot-move.js';
 
@@ -50,11 +51,16 @@ export interface Violation {
 /** How a process ends: by a fault (`replacement`: its disk is lost, too), by an operator's order, or by its own decision. */
 export type Ending = 'kill' | 'power-loss' | 'replacement' | 'shutdown' | 'exit';
 
-export interface SceneEvents {
+/** A data server begins a step that changes the files of its AOF. */
+type LogEvents = Record<`log: ${LogStep}`, () => void>;
+
+export interface SceneEvents extends LogEvents {
   /** A process is composed and has not run yet. */
   composed: (member: SimulatedMember) => void;
   /** A process has loaded its data and serves clients. */
   started: (member: SimulatedMember) => void;
+  /** A process cannot serve, and has ended. */
+  'start-failed': (member: SimulatedMember, problem: string) => void;
   /** A process is about to be ended. */
   ending: (member: SimulatedMember, how: Ending) => void;
   /** The machine of a server that does not serve loses its unsynced data, or the machine of any server its disk. */
@@ -178,6 +184,7 @@ export class Scene extends EventEmitter<SceneEvents> {
         this.emit('turn', member, service),
       );
       service.replication.rewind.listeners.push(() => this.emit('rewinding', member));
+      observeLogSteps(service.persistence.aof, (step) => this.emit(`log: ${step}`));
       // These have no events, so their methods are wrapped.
       const { group } = service.replication;
       const acceptLoss = group.acceptLoss.bind(group);
@@ -220,6 +227,7 @@ export class Scene extends EventEmitter<SceneEvents> {
 
   /** Records that a member could not start. That is a violation only after all faults have ended. */
   startFailed(member: SimulatedMember, problem: string): void {
+    this.emit('start-failed', member, problem);
     if (this.isHealed && !this.troubledMachines.has(member.host.name))
       this.violate('recovery', `${member.name} cannot start: ${problem}`);
     else this.emit('noted', `${member.name} cannot start: ${problem}`);

@@ -18,7 +18,8 @@ export const STOP_LIMIT_MS = 15_000;
 interface Stop {
   readonly process: VirtualProcess;
   readonly sinceMs: number;
-  readonly reboots: boolean;
+  /** What happens to the machine when its member has ended. */
+  readonly afterwards: () => void;
 }
 
 export class ServedInjection extends Injection {
@@ -72,8 +73,11 @@ export class ServedInjection extends Injection {
       case 'kill':
         return this.onRunning(fault.target, ({ name }) => this.keepDown(name, () => world.kill(name)));
       case 'shutdown':
+        return this.onRunning(fault.target, (machine) => this.stopInOrder(machine, nothing));
       case 'reboot':
-        return this.onRunning(fault.target, (machine) => this.stopInOrder(machine, fault.kind === 'reboot'));
+        return this.onRunning(fault.target, (machine) =>
+          this.stopInOrder(machine, () => this.boot(machine, fault.flushesDisk === true)),
+        );
       case 'power-loss':
         return this.onMachine(fault.target, (machine) => this.cutPower(machine, fault.torn));
       case 'blackout': {
@@ -135,11 +139,13 @@ export class ServedInjection extends Injection {
         });
       case 'disk':
         return this.onRunning(fault.target, (machine) => {
-          const { operation, code, path } = fault;
-          const remove = world.virtualWorld.host(machine.name).disk.faults.add({ operation, code, path });
-          machine.doubt();
+          const { operation, code, path, times } = fault;
+          const remove = world.virtualWorld
+            .host(machine.name)
+            .disk.faults.add({ operation, code, path, times });
+          group.noteDiskError(machine);
           return whileCounted(machine, 'diskFaults', () => {
-            machine.doubt();
+            group.noteDiskError(machine);
             remove();
           });
         });
@@ -170,6 +176,14 @@ export class ServedInjection extends Injection {
   private cutPower(machine: WatchedMachine, torn: boolean): Undo {
     this.group.notePowerLoss(machine);
     return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
+  }
+
+  /** Even a machine that flushes its disk loses the bytes of a failed fsync. */
+  private boot(machine: WatchedMachine, flushesDisk: boolean): void {
+    if (!flushesDisk) return this.cutPower(machine, false)();
+    this.group.notePowerLoss(machine);
+    this.world.kill(machine.name);
+    this.world.virtualWorld.host(machine.name).switchOff();
   }
 
   /** The table takes a harmed file for a lost disk, unless the member can do without that file. */
@@ -228,14 +242,14 @@ export class ServedInjection extends Injection {
     });
   }
 
-  private stopInOrder(machine: WatchedMachine, reboots: boolean): Undo | null {
+  private stopInOrder(machine: WatchedMachine, afterwards: () => void): Undo | null {
     if (this.stops.has(machine)) return null;
     const { name } = machine;
     machine.standstills++;
     this.stops.set(machine, {
       process: this.world.machine(name).process,
       sinceMs: this.scene.nowMs,
-      reboots,
+      afterwards,
     });
     return this.keepDown(name, () => this.world.terminate(name));
   }
@@ -277,14 +291,14 @@ export class ServedInjection extends Injection {
     world.virtualWorld.scheduleAt(scene.nowMs + LOOK_MS, null, () => this.look());
   }
 
-  private followStop(machine: WatchedMachine, { process, sinceMs, reboots }: Stop): void {
+  private followStop(machine: WatchedMachine, { process, sinceMs, afterwards }: Stop): void {
     const { scene, group } = this;
     if (process.isAlive) {
       const isHeldUp =
         machine.diskFaults > 0 ||
         machine.standstills > 1 ||
         this.processesOf(machine).some(({ isPaused }) => isPaused);
-      if (isHeldUp) this.stops.set(machine, { process, sinceMs: scene.nowMs, reboots });
+      if (isHeldUp) this.stops.set(machine, { process, sinceMs: scene.nowMs, afterwards });
       else if (scene.nowMs - sinceMs > STOP_LIMIT_MS) {
         this.stops.delete(machine);
         scene.violate('clean-stop', `${machine.name} still runs ${STOP_LIMIT_MS / 1000} s after SIGTERM`);
@@ -294,8 +308,7 @@ export class ServedInjection extends Injection {
     group.noteChange();
     this.stops.delete(machine);
     machine.standstills--;
-    // The machine does not sync its disk, so the member must have done that.
-    if (reboots) this.cutPower(machine, false)();
+    afterwards();
     this.startMember(machine.name);
   }
 

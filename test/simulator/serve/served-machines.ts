@@ -55,6 +55,11 @@ export abstract class ServedMachines {
     this.changedMs = this.scene.nowMs;
   }
 
+  /** With `appendfsync always` a server has confirmed only what it had synced. */
+  noteDiskError(machine: WatchedMachine): void {
+    if (this.plan.persistence !== 'aof-always') machine.doubt();
+  }
+
   /** A machine has a new address. */
   noteMove(): void {
     for (const machine of this.allMachines) machine.knowsAddresses = false;

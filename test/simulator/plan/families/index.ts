@@ -3,10 +3,12 @@ import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import type { AnyPlan, Plan, ServedPlan } from '../plan.js';
 import { absences } from './absences.js';
 import { newIdentities, relocations, renumberings, sharedAddresses } from './addresses.js';
+import { blackouts, servedBlackouts } from './blackouts.js';
 import { corruptLogs } from './corrupt-logs.js';
 import { downWhenRefused } from './down-when-refused.js';
 import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
+import { failedSyncs, servedFailedSyncs } from './failed-syncs.js';
 import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
 import { integrityChecks } from './integrity-checks.js';
@@ -56,6 +58,8 @@ export const FAMILIES: readonly Family[] = [
   quickRestarts,
   longAbsences,
   reusedAddresses,
+  blackouts,
+  failedSyncs,
   integrityChecks,
   knobs,
   oldAge,
@@ -63,6 +67,8 @@ export const FAMILIES: readonly Family[] = [
 
 export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
   ...SERVED_FAMILIES,
+  servedBlackouts,
+  servedFailedSyncs,
   corruptLogs,
   integrityChecks,
   oldAge,
@@ -71,6 +77,8 @@ export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
 const SHARDED_FAMILIES: readonly Family<ServedPlan>[] = [
   ...MACHINE_FAMILIES,
   layoutChanges,
+  servedBlackouts,
+  servedFailedSyncs,
   integrityChecks,
   oldAge,
 ];

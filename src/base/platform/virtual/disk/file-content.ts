@@ -57,8 +57,15 @@ export class FileContent {
     this.commonSize = Math.min(this.commonSize, sizeBytes);
   }
 
-  sync(): void {
-    this.writeBack(this.size, this.changed);
+  /** @param startSizeBytes the size when the sync began. It does not cover what has been appended since. */
+  sync(startSizeBytes = this.size): void {
+    const { changed } = this;
+    const sizeBytes = Math.min(this.size, Math.max(startSizeBytes, this.durableSize));
+    this.writeBack(sizeBytes, changed);
+    if (sizeBytes === this.size) return;
+    this.changed = changed
+      .filter(({ end }) => end > sizeBytes)
+      .map(({ start, end }) => ({ start: Math.max(start, sizeBytes), end }));
   }
 
   failSync(): void {

@@ -45,7 +45,11 @@ export class VirtualFileHandle implements FileHandle {
   }
 
   sync(callback: Done): void {
-    this.enqueue('sync', () => this.system.sync(this.path, this.file), callback);
+    this.enqueue(
+      'sync',
+      (startSizeBytes) => this.system.sync(this.path, this.file, startSizeBytes),
+      callback,
+    );
   }
 
   truncate(sizeBytes: number, callback: Done): void {
@@ -82,16 +86,20 @@ export class VirtualFileHandle implements FileHandle {
 
   private enqueue<T>(
     operation: DiskOperation,
-    effect: () => T,
+    effect: (startSizeBytes: number) => T,
     callback: (error: NodeJS.ErrnoException | null, result: T | null) => void,
   ): void {
     const start = (): void => {
+      const { sizeBytes } = this.file.content;
       this.disk.perform(
         operation,
         () => {
-          this.startNext();
-          if (this.closed) throw systemError('EBADF', operation, this.path);
-          return effect();
+          try {
+            if (this.closed) throw systemError('EBADF', operation, this.path);
+            return effect(sizeBytes);
+          } finally {
+            this.startNext();
+          }
         },
         callback,
         this.path,

@@ -181,14 +181,14 @@ export class FileSystem {
     return file.content.bytes(position, position + maxBytes);
   }
 
-  sync(path: string, file: VirtualFile): void {
+  sync(path: string, file: VirtualFile, startSizeBytes?: number): void {
     try {
       this.faults.check('sync', path);
     } catch (error) {
       file.content.failSync();
       throw error;
     }
-    file.content.sync();
+    file.content.sync(startSizeBytes);
   }
 
   truncate(path: string, file: VirtualFile, sizeBytes: number): void {
