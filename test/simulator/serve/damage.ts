@@ -12,6 +12,8 @@ export const DAMAGED_FILES = {
   configuration: /(server|sentinel)\.conf$|addresses\.txt$/,
 } as const;
 
+const JOURNAL = /\.journal-[ab]$/;
+
 export type DamagedFile = keyof typeof DAMAGED_FILES;
 
 /** `zeros` are those of a bad sector. `older`: the file gets the content that it had some time ago. */
@@ -38,6 +40,9 @@ export function damageFiles(
   harm: Exclude<Harm, 'older'> = 'zeros',
 ): void {
   const { disk } = world.virtualWorld.host(host);
+  // The journal could undo such harm to a short log.
+  if (pattern === DAMAGED_FILES.log && (harm === 'cut' || harm === 'zeros'))
+    for (const path of readFiles(world, host, JOURNAL).keys()) disk.unlink(path);
   for (const [path, text] of readFiles(world, host, pattern)) {
     const quarter = Math.ceil(text.length / 4);
     if (harm === 'removed') disk.unlink(path);
