@@ -64,5 +64,5 @@ function watchEndedSessions(scene: Scene): ReadonlySet<string> {
 }
 
 function isAtRest({ server }: DataService): boolean {
-  return server.propagation.isEmpty && !server.suspension.isActive;
+  return server.propagation.isEmpty && !server.suspension.isActive && server.deferredWork === null;
 }
