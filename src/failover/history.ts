@@ -16,6 +16,8 @@ export interface HistoryStep {
   readonly text: string;
   /** At a suspicion: how long the master had not answered. */
   readonly silentMs?: number;
+  /** Only for the steps of an election, and for the switch to its winner. */
+  readonly epoch?: string;
 }
 
 /** About 15 failovers of one master. */
@@ -48,6 +50,7 @@ export class FailoverHistory {
           : null;
     const [master, replica] = [addressOf(event.master), peer === null ? '' : addressOf(peer)];
     const silence = 'silentMs' in event ? { silentMs: event.silentMs } : {};
+    const epoch = epochOf(event);
     steps.push({
       timeMs: Math.round(event.timeMs),
       name,
@@ -56,11 +59,19 @@ export class FailoverHistory {
       replica,
       text,
       ...silence,
+      ...(epoch === null ? {} : { epoch: String(epoch) }),
     });
     if (steps.length > STEPS_PER_MASTER) steps.shift();
     this.#steps.set(name, steps);
     if (this.#steps.size > MOST_MASTERS) this.#steps.delete(this.#steps.keys().next().value!);
   }
+}
+
+function epochOf(event: FailoverEvent): FailoverEvent['epoch'] | null {
+  if (event.kind === 'attempt-started') return event.epoch;
+  if (event.kind === 'elected') return event.electedEpoch;
+  if (event.kind === 'switched') return event.configEpoch;
+  return 'votedEpoch' in event ? event.votedEpoch : null;
 }
 
 /** The facts by which a replica was chosen, and the reasons against the refused ones. */

@@ -67,5 +67,5 @@ test('beside a witness a stale copy is not named as the successor', async () => 
   const { health, groups } = await statusAt(world, 'b');
   expect(health).toBe('down');
   expect(groups.map(({ verdict }) => verdict.successor)).toEqual([null]);
-  expect(groups[0].verdict.text).toContain('an acknowledged write may be only at a:16379');
+  expect(groups[0].verdict.text).toContain('an acknowledged write may be only at a)');
 });

@@ -1,5 +1,5 @@
 /** Finds repetition, assembled sentences and unchecked promises in the output of `vedette status`. */
-import { sentencesOf } from '../../src/operations/monitoring/format.js';
+import { sentencesOf } from '../../src/base/text/format.js';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
 import { printed } from './printed-status.js';
 

@@ -6,7 +6,7 @@ import { assess } from '../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
 import { Survey } from '../../src/operations/monitoring/reading/survey.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../src/apps/vedette/serve/member-target.js';
+import { targetOfMembers } from '../../src/operations/monitoring/reading/member-target.js';
 import { decodeReport, encodeReport } from '../../src/member/peers/report-format.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.mjs';

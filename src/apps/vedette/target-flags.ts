@@ -14,10 +14,10 @@ import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { hasSentinel, serverKind } from './instance-detection.js';
-import { targetOfMembers } from './serve/member-target.js';
+import { targetOfMembers } from '../../operations/monitoring/reading/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
-import type { OrderWords } from './serve/command-words.js';
+import type { OrderWords } from '../../operations/monitoring/model/served/command-words.js';
 
 export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];

@@ -1,6 +1,6 @@
 /** Breaks text into lines of at most 80 columns, the usual width of a terminal. Pure. */
 
-export { counted } from '../../operations/monitoring/format.js';
+export { counted } from '../../base/text/format.js';
 
 export const COLUMNS = 80;
 const COLOR_CODES = /\x1b\[[0-9;]*m/g;

@@ -6,7 +6,7 @@ import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { DISK_ERROR_STATUS } from '../../engine/server/administration.js';
 import type { Logger } from '../../base/log/logger.js';
-import { progressIn } from '../../operations/monitoring/model/progress.js';
+import { progressIn } from '../model/progress.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { localHostOf } from '../addresses/listening.js';

@@ -16,8 +16,8 @@ import {
   type WorkPulse,
 } from '../../failover/stalled-command.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
-import { describeStall, type StallReport } from '../../operations/monitoring/model/stall.js';
+import type { OverloadReport } from '../model/overload.js';
+import { describeStall, type StallReport } from '../model/stall.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { LocalView } from '../decisions/local-view.js';

@@ -8,8 +8,8 @@ import type { Reply } from '../../client/reply.js';
 import { parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
-import { listedReplicas } from '../../operations/monitoring/reading/member-text.js';
-import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
+import { listedReplicas } from '../../client/reply-text.js';
+import type { OverloadReport } from '../model/overload.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import {
   isMemberName,

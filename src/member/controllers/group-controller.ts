@@ -5,7 +5,7 @@
  */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { allMembers } from '../../failover/durable/group-record.js';
-import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../operations/monitoring/model/only-copy.js';
+import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../model/only-copy.js';
 import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
@@ -14,7 +14,7 @@ import { diskOutageOf } from '../decisions/repair.js';
 import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
+import { addressOf, dataMembers, isMemberName, shortName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report, ServerReport, ServerView } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
@@ -248,7 +248,11 @@ export class GroupController implements Controller {
     const { acknowledgements } = groupView.group.size;
     const notes = outageNotes(local);
     if (shard.master === own && isOnlyCopy(server?.view?.info))
-      notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
+      notes.push({
+        kind: 'only-copy',
+        text: `${onlyCopyTitle(shortName(own.name))}.`,
+        detail: ONLY_COPY_RISK,
+      });
     if (server === null) return notes;
 
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);

@@ -3,8 +3,7 @@
  *
  * One follower suffices, and each costs memory. Two at a time do no harm, so the members need no agreement.
  */
-import type { BackupReport } from '../../operations/monitoring/model/backup.js';
-import type { Report } from '../model/report.js';
+import type { BackupReport, Report } from '../model/report.js';
 import { LONGEST_RETRY_MS, PROPAGATION_MS } from '../times.js';
 
 type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;

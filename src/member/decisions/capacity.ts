@@ -2,7 +2,7 @@
  * Whether data fit on a machine. A machine has a *budget*, which is its `maxmemory`. Each of its servers has a *limit*, which is
  * its share of that budget. Pure.
  */
-import { formatBytes } from '../../operations/monitoring/format.js';
+import { formatBytes } from '../../base/text/format.js';
 import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { idleBytesOf, NO_EVICTION, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';

@@ -1,6 +1,6 @@
 /** What a member with `--shards` waits for, and the states of its layout that only an operator ends. Pure. */
 import { hostsOf, memoryDivisorOf, shardCountOf, shardName, type ShardedLayout } from '../model/layout.js';
-import { counted } from '../../operations/monitoring/format.js';
+import { counted } from '../../base/text/format.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import { blockedMoveOf } from './capacity.js';

@@ -1,5 +1,5 @@
 /** The versions of a sharded layout that an operator asks for, and the first one. Each function returns the same object if nothing changes. Pure. */
-import { formatBytes } from '../../operations/monitoring/format.js';
+import { formatBytes } from '../../base/text/format.js';
 import {
   hostsIn,
   isPlaced,

@@ -6,8 +6,8 @@
  */
 import type { SlotSet } from '../../cluster/view/slots.js';
 import type { WaitReason } from '../../failover/durable/wait.js';
-import { OUTDATED_ADVICE, outdatedTitle } from '../../operations/monitoring/model/only-copy.js';
-import type { MemberName } from '../model/member-list.js';
+import { OUTDATED_ADVICE, outdatedTitle } from '../model/only-copy.js';
+import { shortName, type MemberName } from '../model/member-list.js';
 import type { Loss, Note } from '../model/note-kinds.js';
 import type { AwaitedMember, ServerReport, ServerWait } from '../model/report.js';
 import type { LocalView } from './local-view.js';
@@ -102,7 +102,7 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
     silent.length === 0 ? 'To' : 'Start the unreachable members. If they are permanently lost, to';
   return {
     ...note,
-    detail: `${reason} ${condition} continue ${best === null ? 'without data' : `with the data of ${best}`}:`,
+    detail: `${reason} ${condition} continue ${best === null ? 'without data' : `with the data of ${shortName(best)}`}:`,
     command: `vedette group accept-loss ${best ?? copies.toSorted()[0]}`,
   };
 }
@@ -119,9 +119,9 @@ function lostSlotsOf({ groupView, shard }: LocalView, best: ServerReport | null)
 function reasonOfLoss(wait: ServerWait, { best }: Loss, lostSlots: SlotSet | null): string {
   if (best === null) return 'The group waits for a member with its data.';
   if (lostSlots !== null)
-    return `The group waits, because ${best} may lack the last writes, and continuing would also lose ${describeLostSlots(lostSlots)}.`;
+    return `The group waits, because ${shortName(best)} may lack the last writes, and continuing would also lose ${describeLostSlots(lostSlots)}.`;
   return wait.reason === 'votes'
-    ? `The group waits, because ${best} may lack the last writes.`
+    ? `The group waits, because ${shortName(best)} may lack the last writes.`
     : sentenceOf(wait, best, []);
 }
 
@@ -129,32 +129,37 @@ function reasonOfLoss(wait: ServerWait, { best }: Loss, lostSlots: SlotSet | nul
 function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly ServerReport[]): string {
   const saying = (reason: WaitReason): MemberName[] =>
     namesOf(voters.filter(({ view }) => view?.wait?.reason === reason));
-  const awaited = namesOf(wait.voters).join(', ');
+  const awaited = listOf(namesOf(wait.voters));
   if (wait.reason === 'copies') return `The group waits, because the last writes may be only at ${awaited}.`;
-  if (wait.reason === 'masters') return `Too few masters are left to elect ${speaker}.`;
+  if (wait.reason === 'masters') return `Too few masters are left to elect ${shortName(speaker)}.`;
   if (saying('disk').length > 0)
-    return `The group waits for a slow or failing disk at ${saying('disk').join(', ')}.`;
-  if (wait.reason === 'votes') return `The group waits, because ${speaker} gets no vote from ${awaited}.`;
+    return `The group waits for a slow or failing disk at ${listOf(saying('disk'))}.`;
+  if (wait.reason === 'votes')
+    return `The group waits, because ${shortName(speaker)} gets no vote from ${awaited}.`;
   if (wait.reason === 'replicas')
     return wait.needsVoters
-      ? `The group waits, because its master ${speaker} gets no acknowledgement from ${awaited}.`
-      : `The group waits, because too few replicas are in sync with ${speaker}.`;
+      ? `The group waits, because its master ${shortName(speaker)} gets no acknowledgement from ${awaited}.`
+      : `The group waits, because too few replicas are in sync with ${shortName(speaker)}.`;
   return saying('priority').length === voters.length
-    ? `No member may take over, because \`replica-priority\` is 0 at ${saying('priority').join(', ')}. Raise it at one of them.`
+    ? `No member may take over, because \`replica-priority\` is 0 at ${listOf(saying('priority'))}. Raise it at one of them.`
     : 'The servers are looking for a master.';
 }
 
 function factsOf({ empty, newcomers, outdated = [], silent }: Loss): string {
   return [
-    ...outdated.map((name) => `${outdatedTitle(name)}. ${OUTDATED_ADVICE}`),
-    ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
+    ...outdated.map((name) => `${outdatedTitle(shortName(name))}. ${OUTDATED_ADVICE}`),
+    ...(empty.length === 0 ? [] : [`No data at ${listOf(empty)}.`]),
     ...(newcomers.length === 0
       ? []
-      : [`No vote at ${newcomers.join(', ')}, after the loss of a disk or of durable-group.json.`]),
-    ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
+      : [`No vote at ${listOf(newcomers)}, after the loss of a disk or of durable-group.json.`]),
+    ...(silent.length === 0 ? [] : [`No answer from ${listOf(silent)}.`]),
   ].join(' ');
 }
 
 function namesOf(members: readonly { readonly name: MemberName }[]): MemberName[] {
   return [...new Set(members.map(({ name }) => name))].sort();
+}
+
+function listOf(names: readonly MemberName[]): string {
+  return names.map(shortName).join(', ');
 }

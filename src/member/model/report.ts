@@ -6,9 +6,8 @@ import * as v from 'valibot';
 import { quarantinedCallShape } from '../../instance/administration/protocol.js';
 import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait.js';
 import { impliedVersion } from '../../failover/protocol-version.js';
-import type { BackupReport } from '../../operations/monitoring/model/backup.js';
-import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
-import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
+import { OVERLOAD_CAUSES, type OverloadReport } from './overload.js';
+import { STALL_OUTCOMES, type StallReport } from './stall.js';
 import { count, hex, type Shape, type Shaped } from '../../base/platform/json-shapes.js';
 import { groupIdentityShape, signShape } from './dataset.js';
 import {
@@ -151,6 +150,18 @@ const appliedLedgerFields = {
   /** The server may lack an acknowledged change. */
   isInDoubt: v.boolean(),
 };
+
+/** The part of a member's report about the backup. */
+export interface BackupReport {
+  readonly place: string;
+  /** Since when this member's follower runs; null if it has none. */
+  readonly runsSinceMs: number | null;
+  /** Its follower waits, because another one writes to the place. */
+  readonly isStandby: boolean;
+  /** The newest restorable moment that this member has heard of. */
+  readonly newestMs: number | null;
+  readonly problem: string | null;
+}
 
 /** A member's share in the users, settings and secret of its group (access/). */
 const accessShape = v.object({

@@ -6,7 +6,7 @@ import type { GroupView } from '../decisions/group-view.js';
 import { isCopySpare, otherCopies, successorOfFailingMaster } from '../decisions/repair.js';
 import { DiskCheck } from '../directory/disk-check.js';
 import type { Folder } from '../directory/folder.js';
-import { serverAddress } from '../model/member-list.js';
+import { serverAddress, shortName } from '../model/member-list.js';
 import type { Trouble } from '../model/report.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
@@ -102,7 +102,7 @@ export class Repair {
     }
     if (this.hasFailingDisk) {
       const cause = this.check.problem ?? 'its server cannot write the AOF';
-      const text = `${self} cannot write to ${directory}: ${cause}. Free up space or repair the disk. The member then resumes automatically.`;
+      const text = `${shortName(self)} cannot write to ${directory}: ${cause}. Free up space or repair the disk. The member then resumes automatically.`;
       return { title: 'A member has a full or failing disk', text, command: null };
     }
     // The member stays ready, because one busy volume under all members must not take them from a load balancer.

@@ -1,7 +1,7 @@
 /** The load: waits, memory, commands, clients, the slow log and the largest keys. It is fetched only while the page is visible. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { formatDuration } from '../monitoring/format.js';
+import { formatDuration } from '../../base/text/format.js';
 import {
   bucketText,
   clientTable,

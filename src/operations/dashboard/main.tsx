@@ -3,7 +3,6 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
 import { consistencyText } from '../monitoring/model/consistency.js';
-import { withNames } from '../monitoring/format.js';
 import { describeFact, headlineOf, leadOf, paragraphsOf, shownMigration } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
@@ -51,9 +50,6 @@ function Page() {
   const { served, health } = status;
   const warning = health === 'healthy' && leadOf(status) !== undefined ? ' with a warning' : '';
   const label = shownMigration(status) ? 'Migrating' : `${LABELS[health]}${warning}`;
-  const names = new Map(
-    served?.flatMap(({ name, addresses }) => addresses.map((address) => [address, name])),
-  );
   return (
     <>
       {problem !== '' && (
@@ -97,12 +93,12 @@ function Page() {
               {cause.evidence.length > 0 && (
                 <details>
                   <summary class="quiet">Evidence</summary>
-                  <pre>{cause.evidence.map(describeFact).join('\n')}</pre>
+                  <pre>{cause.evidence.map((fact) => describeFact(fact, status.timeMs)).join('\n')}</pre>
                 </details>
               )}
             </section>
           ))}
-          <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
+          <Failovers failovers={failovers} />
         </aside>
         {lab !== null && <Load lab={lab} act={act} />}
         <LoadCards>

@@ -1,7 +1,7 @@
 /** Rates over time as charts, and the load of `vedette up`. */
 import type { Chart as ChartClass } from 'chart.js';
 import { useEffect, useRef } from 'preact/hooks';
-import { formatDuration } from '../monitoring/format.js';
+import { formatDuration } from '../../base/text/format.js';
 import type { LabState } from '../monitoring/web/messages.js';
 import type { Act } from './topology.js';
 

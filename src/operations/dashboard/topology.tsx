@@ -1,5 +1,5 @@
 /** The picture: the proxy, each master above its replicas, with its verdict, then the sentinels. */
-import { counted, formatBytes } from '../monitoring/format.js';
+import { counted, formatBytes } from '../../base/text/format.js';
 import { shardTitle, type MemberStatus, type Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 

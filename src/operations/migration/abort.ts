@@ -1,6 +1,6 @@
 /** The step `abort`: deletes the copy in a target that does not serve, and makes it an ordinary empty group. */
 import { cleared, refusesClients, type MigrationRecord } from '../../instance/migration/record.js';
-import { counted } from '../monitoring/format.js';
+import { counted } from '../../base/text/format.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import { isSameDeployment, SourceIdentity } from './identity.js';

@@ -1,6 +1,6 @@
 /** The step `check`: describes both sides, and finds what will not work. Changes nothing. */
 import { formatAddress } from '../../client/address.js';
-import { printable } from '../monitoring/reading/member-text.js';
+import { printable } from '../../client/reply-text.js';
 import { readFacts } from './checking/facts.js';
 import { dataBytesOf, findingsOf, keyCountOf, type Finding } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';

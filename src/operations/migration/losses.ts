@@ -5,7 +5,7 @@
 import type { MigrationRecord } from '../../instance/migration/record.js';
 import { compareDatasets, type Comparison } from '../../replication/dataset/comparison.js';
 import type { DatasetIdentity } from '../../replication/dataset/identity.js';
-import { counted } from '../monitoring/format.js';
+import { counted } from '../../base/text/format.js';
 import type { MigrationContext } from './context.js';
 import { datasetOfCopy, parseDataset, readDataset, UNKNOWN_DATASET } from './datasets.js';
 import type { Shards } from './side.js';

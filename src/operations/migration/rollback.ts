@@ -5,7 +5,7 @@
 import { quoteBytes } from '../../base/resp/ascii.js';
 import { subjectOf } from '../../instance/administration/changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
-import { counted } from '../monitoring/format.js';
+import { counted } from '../../base/text/format.js';
 import { rehearse, type FlushCommand } from './checking/rehearsal.js';
 import { retrying, type MigrationContext } from './context.js';
 import { copyBack } from './copying/copy-back.js';

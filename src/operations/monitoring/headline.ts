@@ -1,6 +1,6 @@
 /** The sentences of `vedette status` and of the dashboard, in which none is said twice. Pure, and browsers run it too. */
 import { formatTimestamp } from '../../base/log/timestamp.js';
-import { enumerated, joinedSentences, listed, sentencesOf } from './format.js';
+import { enumerated, formatDuration, joinedSentences, listed, sentencesOf } from '../../base/text/format.js';
 import type { Fact } from './model/facts/fact.js';
 import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from './model/status.js';
 
@@ -86,9 +86,10 @@ export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; sh
   };
 }
 
-/** `false: a accepts writes (OOM at a trial write)` */
-export function describeFact({ claim, value, source }: Fact): string {
-  return `${value === null ? 'unknown' : value ? 'true' : 'false'}: ${claim} (${source})`;
+/** `false: a accepts writes (OOM at a trial write, 200 ms ago)` */
+export function describeFact({ claim, value, source, observedMs }: Fact, nowMs: number): string {
+  const age = observedMs === null ? '' : `, ${formatDuration(Math.max(0, nowMs - observedMs))} ago`;
+  return `${value === null ? 'unknown' : value ? 'true' : 'false'}: ${claim} (${source}${age})`;
 }
 
 /** `a is down since 10:30`, `A replica has no link to its master (b)`. */

@@ -1,5 +1,5 @@
 /** Faults in the advice of `vedette status`. */
-import { GroupShell } from '../../../src/apps/vedette/status/group/group-shell.js';
+import { GroupShell } from '../../../src/operations/monitoring/model/served/group-shell.js';
 import { Shell } from '../../../src/operations/monitoring/model/advice/shell.js';
 import { groupSite, type GroupCase } from '../advice/group-site.js';
 import { instanceSite } from '../advice/instance-site.js';

@@ -9,8 +9,8 @@ import type { Report } from '../../../src/member/model/report.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../src/apps/vedette/serve/member-target.js';
-import { namesKnownTo } from '../../../src/apps/vedette/serve/known-members.js';
+import { targetOfMembers } from '../../../src/operations/monitoring/reading/member-target.js';
+import { namesKnownTo } from '../../../src/member/model/known-members.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /** Longer than a repair takes, and than a clone is taken for a restarted member. */

@@ -6,7 +6,7 @@ import { waitingFor } from '../../../src/member/model/note-kinds.js';
 import { Notes } from '../../../src/member/notes.js';
 import { damageFiles } from '../../simulator/serve/damage.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
-import { notesOf } from '../../../src/apps/vedette/status/group/released-notes.js';
+import { notesOf } from '../../../src/operations/monitoring/model/served/released-notes.js';
 import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 

@@ -100,7 +100,7 @@ describe.each([
   test('the longest copy leads after accept-loss', async () => {
     const { world } = waitingGroup();
     expect(world.notesOf('a')).toContainEqual(
-      expect.stringContaining('The files of a:6379 are outdated or truncated'),
+      expect.stringContaining('The files of a are outdated or truncated'),
     );
     const causes = JSON.stringify((await statusAt(world, 'c')).causes);
     expect(causes).toContain('The files of a are outdated or truncated');

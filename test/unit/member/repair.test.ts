@@ -382,7 +382,7 @@ describe.each([[[]], [['appendfsync everysec']]])('a master with a failing disk 
       world.until(() => world.masters.some((host) => host !== 'a'), 3000);
       world.advance(3000);
       expect([world.isRunning('a'), world.isReady('a')]).toEqual([true, false]);
-      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/a:6379 cannot write to/));
+      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/a cannot write to/));
       made.fix();
       world.until(() => world.isReady('a'), LIMIT_MS);
       for (const client of clients)

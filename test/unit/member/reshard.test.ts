@@ -5,7 +5,7 @@ import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { reshard, type ReshardFlags } from '../../../src/apps/vedette/reshard/reshard.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
 import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';
-import { PLAIN_ORDERS } from '../../../src/apps/vedette/serve/command-words.js';
+import { PLAIN_ORDERS } from '../../../src/operations/monitoring/model/served/command-words.js';
 import { readStatus } from '../../../src/apps/vedette/status/status.js';
 import { accessToMembers } from '../../../src/apps/vedette/target-flags.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
 import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';
-import { PLAIN_ORDERS } from '../../../src/apps/vedette/serve/command-words.js';
+import { PLAIN_ORDERS } from '../../../src/operations/monitoring/model/served/command-words.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';
 import { verify } from '../../../src/apps/vedette/verify/verify.js';
 import type { MemberName } from '../../../src/member/model/member-list.js';

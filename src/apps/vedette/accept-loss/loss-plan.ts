@@ -16,7 +16,7 @@ import type { ShardView } from '../../../member/decisions/shard-view.js';
 import { shardedLayoutOf, shardName, type ShardId } from '../../../member/model/layout.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import { sentenceOf } from '../../../member/model/report.js';
-import { counted } from '../../../operations/monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 
 export interface LossPlan {
   /** The version of the layout that outranks those on the lost disks; null without `--shards`, or if the layout cannot change. */

@@ -1,6 +1,6 @@
 /** Shows the users and settings of a restore. It shows no rules, because they have the hashes of passwords. */
 import type { AccessChange, AccessReport } from '../../../operations/backup/restoring/access-plan.js';
-import { printable } from '../../../operations/monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import type { Screen } from '../screen.js';
 
 export function accessFields({ made, left }: AccessReport = { made: [], left: [] }) {

@@ -10,7 +10,7 @@ import { openPlace, type Place } from '../../../operations/backup/place.js';
 import { findMasters, type Masters } from '../../../operations/backup/taking/masters.js';
 import { takeBackup } from '../../../operations/backup/taking/take-backup.js';
 import { namedLogin } from '../../../client/credentials.js';
-import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { observerNameIn } from '../../../operations/monitoring/reading/survey.js';
 import { machineName } from '../../../base/platform/node/machine.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';

@@ -26,7 +26,7 @@ import {
 import { Verification } from '../../../operations/backup/listing/verification.js';
 import { withPrivateKeys } from '../../../operations/backup/keys.js';
 import { openPlace, type Place } from '../../../operations/backup/place.js';
-import { counted, formatBytes, formatDuration } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes, formatDuration } from '../../../base/text/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Screen } from '../screen.js';

@@ -1,5 +1,5 @@
 /** The events of a follower as sentences. Pure. */
-import { counted, formatBytes } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes } from '../../../base/text/format.js';
 import type { FollowerEvent } from '../../../operations/backup/following/notes.js';
 
 export function eventText(event: FollowerEvent): string {

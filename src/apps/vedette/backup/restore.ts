@@ -20,7 +20,7 @@ import type {
 import { ServerRestore } from '../../../operations/backup/restoring/server-restore.js';
 import { SlotRestore } from '../../../operations/backup/restoring/slot-restore.js';
 import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
-import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';

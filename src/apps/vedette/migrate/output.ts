@@ -6,7 +6,7 @@ import type { MigrationEvent } from '../../../operations/migration/context.js';
 import type { CutoverResult } from '../../../operations/migration/cutover.js';
 import type { Verification } from '../../../operations/migration/verify.js';
 import { describeDifference, describeKey } from '../../../operations/migration/verifying/differences.js';
-import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import type { Screen } from '../screen.js';
 import { wrap } from '../wrap.js';
 

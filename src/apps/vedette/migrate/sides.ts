@@ -22,7 +22,7 @@ import { changeLog } from '../change-log.js';
 import { commonLogin, givenAddresses, type GivenAddress } from '../given-address.js';
 import { SERVER_PORT } from '../option-values.js';
 import { MemberAccess } from '../serve/member-access.js';
-import { targetOfMembers } from '../serve/member-target.js';
+import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
 import type { MigrateFlags } from './migrate-command.js';
 

@@ -19,7 +19,7 @@ import {
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
 import { newestLayoutIn, type Report } from '../../../member/model/report.js';
 import { REPORT_EXPIRY_MS } from '../../../member/times.js';
-import { counted, enumerated } from '../../../operations/monitoring/format.js';
+import { counted, enumerated } from '../../../base/text/format.js';
 import {
   describeMove,
   DRY_RUN_RESULT,

@@ -15,7 +15,7 @@ import type { Report } from '../../../member/model/report.js';
 import { ClusterCommandLine } from '../../vedette-cli/cluster/command-line.js';
 import { runClusterManager } from '../../vedette-cli/cluster/program.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import { namesKnownTo } from '../serve/known-members.js';
+import { namesKnownTo } from '../../../member/model/known-members.js';
 import { rebalanceCluster } from './cluster-rebalance.js';
 import type { ReshardContext, RolloutPhase } from './context.js';
 import { expectRolledOut } from './goals.js';

@@ -7,7 +7,7 @@ import { BackupError } from '../../../operations/backup/errors.js';
 import { datasetsIn, type ArchivedDataset } from '../../../operations/backup/listing/datasets.js';
 import { formatMoment } from '../../../operations/backup/listing/overview.js';
 import type { Place } from '../../../operations/backup/place.js';
-import { counted } from '../../../operations/monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { originOf, shortId } from '../../../replication/dataset/identity.js';
 
 /** The group forms after this time without an answer, so that an operator can decide. */

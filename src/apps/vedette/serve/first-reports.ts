@@ -1,12 +1,12 @@
 /** Finds the members of a group from the names that the operator has given, although the members with these names may hang. */
-import { addressIn, partsOf, type Fields } from '../../../operations/monitoring/reading/member-text.js';
+import { addressIn, partsOf, type Fields } from '../../../client/reply-text.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import { parseDurableReport } from '../../../sentinel/instances/durable-report.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { isMemberName, nameAt, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { MemberAccess } from './member-access.js';
-import { targetOfMembers } from './member-target.js';
+import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
 
 /** The report of the first member that answers, and those of its fellows. @throws ServeError, that of the first name */
 export async function firstReports(

@@ -23,7 +23,7 @@ import { askMember, type Order, type PeerAnswer } from '../../../member/peers/pr
 import { changeLog } from '../change-log.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
 import { askMembersLoad } from './members-load.js';
-import { namesKnownTo } from './known-members.js';
+import { namesKnownTo } from '../../../member/model/known-members.js';
 
 const TIMEOUT_MS = 2000;
 const REPORT_LIFE_MS = 5000;

@@ -9,7 +9,7 @@ import type { FollowerEvent, FollowerProgress } from '../../../operations/backup
 import { publicKeysIn } from '../../../operations/backup/keys.js';
 import { openPlace, type Place } from '../../../operations/backup/place.js';
 import type { Logger } from '../../../base/log/logger.js';
-import type { BackupReport } from '../../../operations/monitoring/model/backup.js';
+import type { BackupReport } from '../../../member/model/report.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';

@@ -91,7 +91,7 @@ async function watch(
     import('../../../operations/monitoring/live/monitor.js'),
     import('./requested-monitor.js'),
     import('./members-load.js'),
-    import('./member-target.js'),
+    import('../../../operations/monitoring/reading/member-target.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
   const reports = (): Report[] => [

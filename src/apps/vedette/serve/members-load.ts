@@ -1,6 +1,6 @@
 /** Asks the members of `vedette serve` for the waits at the proxies, and for the slow log of their group. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
-import { enumerated } from '../../../operations/monitoring/format.js';
+import { enumerated } from '../../../base/text/format.js';
 import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -10,9 +10,9 @@ import { joinedSlowLogs } from '../../../member/model/slow-log.js';
 import { passwordLogin } from '../../../member/model/users.js';
 import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
 import { PEER_TIMEOUT_MS } from '../../../member/times.js';
-import { partsOf } from '../../../operations/monitoring/reading/member-text.js';
-import { ReportedGroup } from '../status/group/reported-group.js';
-import { PLAIN_ORDERS } from './command-words.js';
+import { partsOf } from '../../../client/reply-text.js';
+import { ReportedGroup } from '../../../operations/monitoring/model/served/reported-group.js';
+import { PLAIN_ORDERS } from '../../../operations/monitoring/model/served/command-words.js';
 
 /** Each member with data has the whole slow log, unless it has just started or is cut off. */
 const ASKED_SLOW_LOGS = 3;

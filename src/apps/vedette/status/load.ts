@@ -1,5 +1,5 @@
 /** `vedette load`: measures a topology for a moment, and prints what takes its time and its memory. */
-import { formatDuration } from '../../../operations/monitoring/format.js';
+import { formatDuration } from '../../../base/text/format.js';
 import type { KeySearch } from '../../../operations/monitoring/load/key-search.js';
 import { LoadReader } from '../../../operations/monitoring/load/load-reader.js';
 import {

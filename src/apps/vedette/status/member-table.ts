@@ -1,5 +1,5 @@
 /** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
-import { formatBytes } from '../../../operations/monitoring/format.js';
+import { formatBytes } from '../../../base/text/format.js';
 import type { MemberStatus } from '../../../operations/monitoring/model/status.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import type { Screen } from '../screen.js';

@@ -1,5 +1,5 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
-import { counted, formatBytes } from '../../../operations/monitoring/format.js';
+import { counted, formatBytes } from '../../../base/text/format.js';
 import {
   describeFact,
   forecastsOf,
@@ -84,7 +84,13 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   const paragraphs = paragraphsOf(status, utcOffsetMs, maxMembers);
   if (paragraphs.length > 0) screen.line();
   for (const paragraph of paragraphs)
-    printCause(screen, paragraph, shownMigration(status) ? 'advice' : paragraph.cause.severity, showsAll);
+    printCause(
+      screen,
+      paragraph,
+      shownMigration(status) ? 'advice' : paragraph.cause.severity,
+      showsAll,
+      status.timeMs,
+    );
 }
 
 export function printHeadline(
@@ -161,6 +167,7 @@ function printCause(
   paragraph: Paragraph,
   severity: keyof typeof LABELS,
   showsAll: boolean,
+  nowMs: number,
 ): void {
   const { cause, title, text, commands } = paragraph;
   const { bold, dim } = screen.colors;
@@ -170,7 +177,8 @@ function printCause(
   for (const command of shown) screen.line(dim(continued(command)));
   if (shown.length < commands.length)
     screen.indented(`and ${commands.length - shown.length} more; --all shows them`, 4);
-  for (const fact of showsAll ? cause.evidence : []) screen.line(dim(`  ${wrap(describeFact(fact), 4, 2)}`));
+  for (const fact of showsAll ? cause.evidence : [])
+    screen.line(dim(`  ${wrap(describeFact(fact, nowMs), 4, 2)}`));
 }
 
 /** Breaks a long command between its words, in the way that a shell joins again. */

@@ -3,7 +3,6 @@
  * printed once, unless the output is verbose.
  */
 import { STEPS } from '../../../failover/steps.js';
-import { withNames } from '../../../operations/monitoring/format.js';
 import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
 import { releasedSign } from '../../../operations/monitoring/live/released-names.js';
 import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
@@ -59,12 +58,15 @@ export class EventPrinter {
     }
     if (this.screen.isJson) return this.screen.json({ ...sighting, event: releasedSign(sighting.event) });
     if (this.isVerbose) return this.print(step, sighting, sighting.detail);
-    const words = wordsOf(
-      step,
-      observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member,
-    );
+    const member =
+      observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member;
+    const words = wordsOf(step, member);
     if (words === null) return;
-    const text = withNames(words, this.publicAddresses);
+    // The details come from the instances, which know only the addresses of each other's relays.
+    const text = words.replace(
+      /(?:\[[^\]\s]+\]|[\w.-]+):\d+/g,
+      (relay) => this.publicAddresses.get(relay) ?? relay,
+    );
     if (this.shownSteps.has(`${step.sign} ${text}`)) return;
     this.shownSteps.add(`${step.sign} ${text}`);
     this.print(step, sighting, text);

@@ -7,11 +7,11 @@ import type { Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
-import { counted } from '../../../operations/monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import type { OrderWords } from '../serve/command-words.js';
+import type { OrderWords } from '../../../operations/monitoring/model/served/command-words.js';
 import {
   POLL_MS,
   shardsOf,

@@ -2,11 +2,11 @@
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { FUNCTIONS } from '../../../engine/persistence/fingerprint/fingerprint.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import { counted } from '../../../operations/monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { namesIn, type Difference, type Progress } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from '../serve/member-access.js';
-import { orderLine, type OrderWords } from '../serve/command-words.js';
+import { orderLine, type OrderWords } from '../../../operations/monitoring/model/served/command-words.js';
 import { verifyAll, type ShardResult, type Verification } from './verification.js';
 
 const EXIT_STATUS = { consistent: 0, inconsistent: 1, incomplete: 2 } as const;

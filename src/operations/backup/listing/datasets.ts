@@ -1,6 +1,6 @@
 /** The datasets of a backup location, and the words for those that were lost. */
 import { shortId, type DatasetIdentity } from '../../../replication/dataset/identity.js';
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { hasCode } from '../errors.js';
 import { readCatalog } from '../format/catalog.js';
 import { lossesOf, stagesOf, type Loss } from '../format/lineage.js';

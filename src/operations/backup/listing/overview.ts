@@ -1,5 +1,5 @@
 /** The moments that a place can restore, and the faults that show without reading its data. */
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';

@@ -4,7 +4,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
 import { hasCode } from '../errors.js';
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { decodeAccess, findAccess } from '../format/access.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';

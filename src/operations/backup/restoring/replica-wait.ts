@@ -1,6 +1,6 @@
 /** Waits until the replicas of a master have the data of a restore. Until then a failover could lose them. */
-import { counted } from '../../monitoring/format.js';
-import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import { counted } from '../../../base/text/format.js';
+import { listedReplicas } from '../../../client/reply-text.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { RestoreError } from './errors.js';

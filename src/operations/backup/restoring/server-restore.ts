@@ -6,8 +6,8 @@
  * complete. The same restore may therefore run again on its own remains, and backups that are taken meanwhile show as incomplete.
  */
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { counted } from '../../monitoring/format.js';
-import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import { counted } from '../../../base/text/format.js';
+import { listedReplicas } from '../../../client/reply-text.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';

@@ -2,7 +2,7 @@
 import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import type { SlotMask } from '../../../client/slot-owners.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
-import { counted, formatBytes } from '../../monitoring/format.js';
+import { counted, formatBytes } from '../../../base/text/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
 import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../../data/rdb/format.js';

@@ -13,7 +13,7 @@ import {
   RESTORE_COMMAND,
   type TargetMark,
 } from '../../../instance/migration/restore-marks.js';
-import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import { listedReplicas } from '../../../client/reply-text.js';
 import { RestoreError } from './errors.js';
 import type { Master, Masters } from './masters.js';
 import { waitForReplicas } from './replica-wait.js';

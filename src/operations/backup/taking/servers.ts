@@ -7,7 +7,7 @@ import { KeptConnection } from '../../../client/kept-connection.js';
 import { QueryPool } from '../../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { WireConnection } from '../../../client/wire/wire-connection.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { BackupError } from '../errors.js';
 

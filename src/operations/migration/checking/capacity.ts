@@ -1,6 +1,6 @@
 /** Tells whether a target keeps all data once it accepts writes. Pure. */
 import type { InfoFields } from '../../../client/info.js';
-import { formatBytes } from '../../monitoring/format.js';
+import { formatBytes } from '../../../base/text/format.js';
 
 /** The memory that a server compares with its `maxmemory`. */
 export function countedBytes(info: InfoFields): number {

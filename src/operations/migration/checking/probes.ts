@@ -3,7 +3,7 @@ import type { HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import type { Words } from '../../backup/taking/servers.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import type { Side } from '../side.js';
 import { isOldRedis } from '../source/old-redis.js';
 

@@ -4,7 +4,7 @@ import { compareDatasets } from '../../../replication/dataset/comparison.js';
 import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import type { Position } from '../../backup/format/types.js';
 import { readServer, type ServerState } from '../../backup/taking/server-state.js';
-import { formatBytes } from '../../monitoring/format.js';
+import { formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import type { MigrationContext } from '../context.js';
 import { formatDataset, historyUpTo, parseDataset, readDataset } from '../datasets.js';

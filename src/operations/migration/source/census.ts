@@ -4,7 +4,7 @@
  */
 import { formatAddress } from '../../../client/address.js';
 import { answersOf } from '../../backup/taking/masters.js';
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
 import { openSlotAt, type Side } from '../side.js';

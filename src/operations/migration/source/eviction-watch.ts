@@ -1,7 +1,7 @@
 /** Keeps the reading of a server from making it evict keys. */
 import { formatAddress } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
-import { formatBytes } from '../../monitoring/format.js';
+import { formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import { refuse } from '../errors.js';
 import type { Side } from '../side.js';

@@ -3,7 +3,7 @@ import { quoteBytes, textFromBytes } from '../../../base/resp/ascii.js';
 import { formatAddress } from '../../../client/address.js';
 import { ReplyError } from '../../../client/reply.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import type { MigrationContext } from '../context.js';
 import { refuse, unavailable } from '../errors.js';
 import { KeyReader, mergedLibraries } from './key-reading.js';

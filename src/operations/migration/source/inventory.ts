@@ -6,7 +6,7 @@ import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import type { Servers } from '../../backup/taking/servers.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import { parseUsers, type Users } from './read-fence.js';
 import { askServer, type ServerProblem } from './server-calls.js';
 

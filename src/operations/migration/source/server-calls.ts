@@ -4,7 +4,7 @@ import { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Servers, Words } from '../../backup/taking/servers.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 
 export interface ServerProblem {
   readonly address: HostAndPort;

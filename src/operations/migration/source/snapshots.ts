@@ -1,7 +1,7 @@
 /** Renews the snapshots of a source that restarts from them, so that a crash after a rollback does not lose its data. */
 import { delay } from '../../../base/platform/delay.js';
 import { fieldsOf, ReplyError } from '../../../client/reply.js';
-import { printable } from '../../monitoring/reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import { DENIAL } from '../checking/probes.js';
 import type { MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';

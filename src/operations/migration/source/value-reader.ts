@@ -9,7 +9,7 @@ import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { infoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Words } from '../../backup/taking/servers.js';
-import { formatBytes } from '../../monitoring/format.js';
+import { formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import { DENIAL } from '../checking/probes.js';
 import { refuse } from '../errors.js';

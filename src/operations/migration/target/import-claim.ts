@@ -6,7 +6,7 @@ import {
   refusesClients,
   type MigrationRecord,
 } from '../../../instance/migration/record.js';
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import type { TargetContext } from '../context.js';
 import { refuse } from '../errors.js';
 import type { Shards } from '../side.js';

@@ -1,6 +1,6 @@
 /** The differences of a verification, in words. Pure. */
 import { quoteBytes } from '../../../base/resp/ascii.js';
-import { counted } from '../../monitoring/format.js';
+import { counted } from '../../../base/text/format.js';
 import { MigrationError } from '../errors.js';
 import type { Difference, KeyName, Verification } from '../verify.js';
 

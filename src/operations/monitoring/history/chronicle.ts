@@ -1,13 +1,24 @@
 /** Collects the steps of failovers from all members, and keeps those of members that restart. */
-import { kindOf } from '../../../failover/steps.js';
-import { addressIn, fieldsOfMap, numberIn } from '../reading/member-text.js';
+import { formatAddress } from '../../../client/address.js';
+import { kindOf, STEPS } from '../../../failover/steps.js';
+import { addressIn, fieldsOfMap, numberIn, partsOf } from '../../../client/reply-text.js';
+import { shardTitle, type Status } from '../model/status.js';
 import type { Probe } from '../reading/probe.js';
 import { elementsOf } from '../reading/questions.js';
 import type { Reading, Readings } from '../reading/reading.js';
-import { failoversOf, isFalseAlarm, type Failover, type Step } from './failovers.js';
+import {
+  FAILURE_SIGNS,
+  failoversOf,
+  isFalseAlarm,
+  type Failover,
+  type Names,
+  type Step,
+} from './failovers.js';
 
 const MOST_OWN_STEPS = 2000;
 const MOST_PROCESSES = 2000;
+/** INFO rounds the uptime to seconds, and a process needs a moment for its first connections. */
+const START_MS = 2000;
 
 export class Chronicle {
   /** By the run id of the member's process. */
@@ -30,7 +41,11 @@ export class Chronicle {
         );
         const [timeMs, silentMs] = [numberIn(fields, 'time') ?? 0, numberIn(fields, 'silent-ms')];
         const step = { timeMs, name, master, event: kindOf(event), replica, text, observer };
-        return silentMs === null ? step : { ...step, silentMs };
+        const epoch = fields.get('epoch');
+        return withLastContact(
+          { ...step, ...(silentMs !== null && { silentMs }), ...(epoch && { epoch }) },
+          probe.reading,
+        );
       });
     this.told.set(info.get('run_id') ?? observer, steps);
     if (this.told.size > MOST_PROCESSES) this.told.delete(this.told.keys().next().value!);
@@ -38,35 +53,78 @@ export class Chronicle {
   }
 
   /** Adds a step that this program has seen itself. */
-  add(step: Step): void {
-    if (this.own.push(step) > MOST_OWN_STEPS) this.own.shift();
+  add(step: Step, observer: Reading | null): void {
+    if (this.own.push(withLastContact(step, observer)) > MOST_OWN_STEPS) this.own.shift();
   }
 
-  /** The failovers, with addresses in the place of the members' ids. */
-  failovers({ byAddress, names, mode }: Readings): Failover[] {
-    const addresses = new Map<string, string>();
-    for (const { address, lastAnswer } of byAddress.values()) {
-      for (const peer of lastAnswer?.masters.flatMap(({ sentinels }) => sentinels) ?? [])
-        addresses.set(peer.get('runid') ?? '', addressIn(peer));
-      if (lastAnswer !== null && !addresses.has(lastAnswer.id)) addresses.set(lastAnswer.id, address);
-    }
+  failovers(readings: Readings, status: Status): Failover[] {
+    const { byAddress, mode } = readings;
+    const names = namesIn(readings, status);
+    const addresses = addressesById(readings);
+    const nameOfId = (id: string): string =>
+      addresses.has(id) ? names.instance(addresses.get(id)!) : id.slice(0, 8);
     const steps = [...this.own, ...[...this.told.values()].flat()]
-      .filter(({ name }) => mode === 'cluster' || name === '' || names.includes(name))
-      .map((step) => ({
-        ...(step.event === 'suspected'
-          ? { silentMs: timeoutOf(byAddress.get(step.observer), step.name) }
-          : {}),
-        ...step,
-        text: step.text.replace(/\b[0-9a-f]{40}\b/g, (id) => addresses.get(id) ?? id.slice(0, 8)),
-      }));
-    return failoversOf(steps).filter(
+      .filter(({ name }) => mode === 'cluster' || name === '' || readings.names.includes(name))
+      .map((step) => ({ ...step, text: textOf(step, names).replace(/\b[0-9a-f]{40}\b/g, nameOfId) }));
+    return failoversOf(steps, names).filter(
       (failover) => !isFalseAlarm(failover, Boolean(byAddress.get(failover.master)?.answer)),
     );
   }
 }
 
+/** A member's own words have the address of the replica. For one with another name they are made anew from the fields. */
+function textOf({ event, replica, text }: Step, names: Names): string {
+  const name = replica === '' ? '' : names.instance(replica);
+  const template = Object.values(STEPS[event].signs).find((words) => words?.includes('{member}'));
+  return name === replica || !template ? text : template.replace('{member}', () => name);
+}
+
+function namesIn({ mode, group }: Readings, { members, groups }: Status): Names {
+  const byAddress = new Map(members.map((member) => [member.address, member]));
+  return {
+    // A former member is in no topology any more.
+    instance: (address) =>
+      byAddress.get(address)?.name ?? group?.nameAt(partsOf(address), 'server') ?? address,
+    group: (steps) => {
+      if (mode !== 'cluster') return steps.find(({ name }) => name !== '')?.name ?? null;
+      // Nodes know a master by its id, which says nothing to people.
+      const nodes = steps.flatMap(({ replica, master }) => [replica, master]);
+      const shard = groups.find(({ name }) => nodes.some((node) => byAddress.get(node)?.group === name));
+      return shard === undefined ? null : shard.slotCount === undefined ? shardTitle(shard) : shard.name;
+    },
+  };
+}
+
+/** Votes name sentinels and nodes by their ids. */
+function addressesById({ byAddress }: Readings): Map<string, string> {
+  const addresses = new Map<string, string>();
+  for (const { address, lastAnswer } of byAddress.values()) {
+    if (lastAnswer === null) continue;
+    for (const peer of lastAnswer.masters.flatMap(({ sentinels }) => sentinels))
+      addresses.set(peer.get('runid') ?? '', addressIn(peer));
+    for (const node of lastAnswer.cluster?.nodes.values() ?? [])
+      if (node.address !== null && !addresses.has(node.id))
+        addresses.set(node.id, formatAddress(node.address));
+    if (!addresses.has(lastAnswer.id)) addresses.set(lastAnswer.id, address);
+  }
+  return addresses;
+}
+
+/** A member counts the silence of a master from its own start, so only a later time proves a contact. */
+function withLastContact(step: Step, observer: Reading | null): Step {
+  if (!FAILURE_SIGNS.includes(step.event)) return step;
+  const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);
+  const info = observer?.lastAnswer?.info;
+  const startedMs =
+    (numberIn(info, 'server_time_usec') ?? Infinity) / 1000 -
+    1000 * (numberIn(info, 'uptime_in_seconds') ?? 0);
+  const heardMs = step.timeMs - (silentMs ?? 0);
+  const hasHeard = step.event !== 'confirmed' && heardMs > startedMs + START_MS;
+  return { ...step, silentMs, heardMs: hasHeard ? heardMs : undefined };
+}
+
 /** The silence before a suspicion, for members that do not tell it: Redis, Valkey and older releases. */
-function timeoutOf(voter: Reading | undefined, masterName: string): number {
+function timeoutOf(voter: Reading | null, masterName: string): number {
   const view = voter?.lastAnswer?.masters.find(({ name }) => name === masterName);
   return (
     numberIn(view?.fields, 'down-after-milliseconds') ??

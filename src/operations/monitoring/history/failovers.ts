@@ -1,25 +1,69 @@
 /** Joins the steps that the members have seen into failovers. Pure. Each time is that of the member's own clock. */
+import { formatDuration } from '../../../base/text/format.js';
 import type { HistoryStep } from '../../../failover/history.js';
-import { STEPS } from '../../../failover/steps.js';
+import { STEPS, type StepKind } from '../../../failover/steps.js';
+import { inCausalOrder } from './causal-order.js';
 
 export interface Step extends HistoryStep {
   /** The address of the member that has seen it. */
   readonly observer: string;
+  /** At a sign of a failure: when that member last heard the master. Absent if it may not have since its own start. */
+  readonly heardMs?: number;
+}
+
+export interface TimelineStep extends Step {
+  readonly observerName: string;
+  /** The time since the start of the failover. Unlike `timeMs`, it never decreases from one step to the next. */
+  readonly offsetMs: number;
 }
 
 export interface Failover {
+  /** The master's name at the sentinels, or the name of its shard. Null if that is not known. */
+  readonly name: string | null;
   /** The address of the master that was to be replaced. */
   readonly master: string;
   readonly successor: string | null;
-  readonly outcome: 'replaced' | 'recovered' | 'open';
+  /** `aborted`: a switchover has not replaced a working master. */
+  readonly outcome: 'replaced' | 'recovered' | 'aborted' | 'open';
+  /** The epoch in which the successor was elected, if a member tells it. */
+  readonly epoch: string | null;
   readonly startMs: number;
+  /** The time until the successor was announced. */
+  readonly totalMs: number | null;
+  /** All of the above in one line. */
+  readonly title: string;
   /** The phases that have ended, in their order. */
   readonly phases: readonly { readonly phase: string; readonly ms: number }[];
-  readonly steps: readonly Step[];
+  /** In causal order. */
+  readonly steps: readonly TimelineStep[];
 }
+
+export interface Names {
+  /** The name of the instance or member at an address. */
+  instance(address: string): string;
+  /** The name of the master or shard that these steps are about. */
+  group(steps: readonly Step[]): string | null;
+}
+
+const PLAIN_NAMES: Names = {
+  instance: (address) => address,
+  group: (steps) => steps.find(({ name }) => name !== '')?.name ?? null,
+};
+
+export const FAILURE_SIGNS: readonly StepKind[] = [
+  'fault',
+  'found-dead',
+  'master-refused',
+  'suspected',
+  'confirmed',
+];
 
 /** A member that hears of a failover within this time adds its steps to that failover. */
 const LATE_STEPS_MS = 60_000;
+/** Steps of different members that are closer than this may be in either order. */
+const CLOCK_MARGIN_MS = 2000;
+/** A switchover that has had no step for so long has no part in a later failure. */
+const IDLE_SWITCHOVER_MS = 5000;
 
 interface Draft {
   readonly steps: Step[];
@@ -28,16 +72,14 @@ interface Draft {
 }
 
 /** The oldest first. */
-export function failoversOf(steps: readonly Step[]): Failover[] {
+export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failover[] {
   const drafts: Draft[] = [];
   const current = new Map<string, Draft>();
   for (const step of steps.toSorted((a, b) => a.timeMs - b.timeMs)) {
     let draft = current.get(step.master);
-    const isLate = step.timeMs - (draft?.switched?.timeMs ?? Infinity) > LATE_STEPS_MS;
-    // A member that is cut off may have suspected the master long before it failed.
-    const isNewFault = step.event === 'fault' && draft !== undefined && isOnlySuspicion(draft);
-    if (draft === undefined || isNewFault || (isLate && step.event === 'attempt-started')) {
-      if (STEPS[step.event].opens !== true) continue;
+    if (draft === undefined || beginsAnother(step, draft)) {
+      // A vote may be reported before the start of its election.
+      if (STEPS[step.event].opens !== true && step.event !== 'vote-cast') continue;
       drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
       current.set(step.master, draft);
     }
@@ -53,24 +95,82 @@ export function failoversOf(steps: readonly Step[]): Failover[] {
       current.delete(step.replica);
     }
   }
-  return drafts.map(({ steps: own, switched }) => {
-    const [first] = own;
-    // The outage has begun with the master's silence, a whole timeout before the suspicion.
-    if (first.event === 'suspected' && (first.silentMs ?? 0) > 0) own.unshift(silenceBefore(first));
-    const [{ master, timeMs: startMs }] = own;
-    let lastMs = startMs;
-    const phases = Object.entries(STEPS).flatMap(([event, { ends: phase }]) => {
-      const end = own.find((step) => step.event === event);
-      if (phase === undefined || end === undefined) return [];
-      // Nodes of Redis reveal no election. The time up to their switch is not that of the announcement.
-      if (event === 'switched' && !own.some((step) => step.event === 'promoted')) return [];
-      const ms = Math.max(0, end.timeMs - lastMs);
-      lastMs += ms;
-      return [{ phase, ms }];
-    });
-    const outcome =
-      switched !== null ? 'replaced' : current.get(master)?.steps === own ? 'open' : 'recovered';
-    return { master, successor: switched?.replica ?? null, outcome, startMs, phases, steps: own };
+  return drafts
+    .filter((draft) => draft.steps.some(({ event }) => STEPS[event].opens))
+    .map((draft) => failoverOf(draft, current.get(draft.steps[0].master) === draft, names));
+}
+
+/** Whether a step shows that the master has worked since the steps of the draft. */
+function beginsAnother(step: Step, draft: Draft): boolean {
+  const { event, timeMs, observer, heardMs = -Infinity } = step;
+  const { steps, switched } = draft;
+  const isFailure = FAILURE_SIGNS.includes(event);
+  if (switched !== null) return event === 'attempt-started' && timeMs - switched.timeMs > LATE_STEPS_MS;
+  if (!isFailure && event !== 'attempt-started') return false;
+  if (isSwitchover(draft)) return isAborted(draft) || timeMs - steps.at(-1)!.timeMs > IDLE_SWITCHOVER_MS;
+  if (!isFailure) return false;
+  // A member that is cut off may have suspected the master long before it failed.
+  if (isOnlySuspicion(draft) && (event === 'fault' || heardMs > steps[0].timeMs + CLOCK_MARGIN_MS))
+    return true;
+  // A member that has stopped never withdraws its suspicion.
+  const recovery = steps.findLast((each) => each.observer === observer);
+  return recovery?.event === 'cleared' && timeMs - recovery.timeMs > CLOCK_MARGIN_MS;
+}
+
+function isSwitchover({ steps }: Draft): boolean {
+  return !steps.some(({ event }) => FAILURE_SIGNS.includes(event));
+}
+
+/** Each member that has started an attempt has given it up. */
+function isAborted({ steps }: Draft): boolean {
+  const count = (kind: StepKind): number => steps.filter(({ event }) => event === kind).length;
+  return count('aborted') >= Math.max(1, count('attempt-started'));
+}
+
+function failoverOf(draft: Draft, isCurrent: boolean, names: Names): Failover {
+  const steps = timelineOf(inCausalOrder(draft.steps), names);
+  const [{ master, timeMs }] = steps;
+  const switched = steps.find(({ event }) => event === 'switched');
+  const isGivenUp = isSwitchover(draft) && (!isCurrent || isAborted(draft));
+  const epochAt = (kind: StepKind) => steps.findLast(({ event, epoch }) => event === kind && epoch)?.epoch;
+  const facts = {
+    name: names.group(steps),
+    master,
+    successor: switched?.replica ?? null,
+    outcome: switched ? 'replaced' : isGivenUp ? 'aborted' : isCurrent ? 'open' : 'recovered',
+    epoch: switched === undefined ? null : (switched.epoch ?? epochAt('elected') ?? null),
+    startMs: timeMs,
+    totalMs: switched?.offsetMs ?? null,
+  } as const;
+  return { ...facts, title: titleOf(facts, names), phases: phasesOf(steps), steps };
+}
+
+function timelineOf(ordered: readonly Step[], names: Names): TimelineStep[] {
+  const [first] = ordered;
+  // The outage has begun with the master's silence, a whole timeout before the suspicion.
+  const isSilent = first.event === 'suspected' && (first.silentMs ?? 0) > 0;
+  const steps = isSilent ? [silenceBefore(first), ...ordered] : ordered;
+  // A step may be reported late, but it has not happened after its effects.
+  const times = steps.map(({ timeMs }) => timeMs);
+  for (let index = times.length - 2; index >= 0; index--)
+    times[index] = Math.min(times[index], times[index + 1]);
+  return steps.map((step, index) => ({
+    ...step,
+    observerName: names.instance(step.observer),
+    offsetMs: times[index] - times[0],
+  }));
+}
+
+function phasesOf(steps: readonly TimelineStep[]): Failover['phases'] {
+  let lastMs = 0;
+  return Object.entries(STEPS).flatMap(([event, { ends: phase }]) => {
+    const end = steps.find((step) => step.event === event);
+    if (phase === undefined || end === undefined) return [];
+    // Nodes of Redis reveal no election. The time up to their switch is not that of the announcement.
+    if (event === 'switched' && !steps.some((step) => step.event === 'promoted')) return [];
+    const ms = Math.max(0, end.offsetMs - lastMs);
+    lastMs += ms;
+    return [{ phase, ms }];
   });
 }
 
@@ -84,7 +184,7 @@ function silenceBefore({ silentMs = 0, ...suspicion }: Step): Step {
 }
 
 /** Whether members have missed the master, and nothing has come of it. */
-function isOnlySuspicion({ steps }: Pick<Failover, 'steps'>): boolean {
+function isOnlySuspicion({ steps }: { readonly steps: readonly Step[] }): boolean {
   return steps.every(({ event }) => ['silent', 'suspected', 'held-back', 'cleared'].includes(event));
 }
 
@@ -100,8 +200,8 @@ export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): bo
 }
 
 /** Joins equal steps into one, at the time of the first. `others` counts the further members that have seen it. */
-export function joinedSteps({ steps }: Failover): (Step & { readonly others: number })[] {
-  const joined = new Map<string, { first: Step; observers: Set<string> }>();
+export function joinedSteps({ steps }: Failover): (TimelineStep & { readonly others: number })[] {
+  const joined = new Map<string, { first: TimelineStep; observers: Set<string> }>();
   for (const step of steps) {
     const { first, observers } = joined.get(step.text) ?? { first: step, observers: new Set<string>() };
     joined.set(step.text, { first, observers: observers.add(step.observer) });
@@ -109,7 +209,14 @@ export function joinedSteps({ steps }: Failover): (Step & { readonly others: num
   return [...joined.values()].map(({ first, observers }) => ({ ...first, others: observers.size - 1 }));
 }
 
-export function titleOf({ master, successor, outcome }: Failover): string {
-  if (outcome === 'replaced') return `${master} was replaced by ${successor}`;
-  return outcome === 'open' ? `${master} is not replaced yet` : `${master} came back`;
+function titleOf(failover: Omit<Failover, 'title' | 'phases' | 'steps'>, names: Names): string {
+  const { name, successor, outcome, epoch, totalMs } = failover;
+  const master = names.instance(failover.master);
+  const result = {
+    replaced: `${master} was replaced by ${names.instance(successor ?? '')} in ${formatDuration(totalMs ?? 0)}`,
+    recovered: `${master} came back`,
+    aborted: `the switchover from ${master} was aborted`,
+    open: `${master} is not replaced yet`,
+  }[outcome];
+  return `${name === null ? '' : `${name}: `}${result}${epoch === null ? '' : ` (epoch ${epoch})`}`;
 }

@@ -4,10 +4,10 @@ import type { HostAndPort } from '../../../client/address.js';
 import { STEPS } from '../../../failover/steps.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { Chronicle } from '../history/chronicle.js';
-import type { Failover } from '../history/failovers.js';
+import type { Failover, Step } from '../history/failovers.js';
 import { assess } from '../model/assess.js';
 import type { Status } from '../model/status.js';
-import { partsOf } from '../reading/member-text.js';
+import { partsOf } from '../../../client/reply-text.js';
 import type { Probe, ProbePlatform } from '../reading/probe.js';
 import type { Reading } from '../reading/reading.js';
 import { Survey, type Target } from '../reading/survey.js';
@@ -29,6 +29,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   failovers: readonly Failover[] = [];
   private readonly observer: Observer;
   private readonly timers = new Map<string, Timer>();
+  /** The latest epoch of each sentinel, and that of its latest election for each master. */
+  private readonly epochs = new Map<string, string | undefined>();
   private rounds = 0;
   private isStopped = false;
 
@@ -57,7 +59,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   async start(): Promise<void> {
     this.status = assess(await this.survey.readAll(), this.cli);
     await Promise.all([...this.survey.probes.values()].map((probe) => this.chronicle.fetch(probe)));
-    this.failovers = this.chronicle.failovers(this.survey.readings);
+    this.failovers = this.chronicle.failovers(this.survey.readings, this.status);
     this.survey.on('reading', (probe, previous) => this.take(probe, previous));
     this.survey.on('forgotten', ({ options }) => this.observer.forget(options.address));
     this.observer.on('step', (step) => this.note(step));
@@ -89,7 +91,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   }
 
   /** Keeps the faults of masters, and the steps of members that have no history of their own. */
-  private note({ sign: _sign, detail: _detail, member: _member, ...step }: LiveStep): void {
+  private note({ sign, detail, member: _member, ...step }: LiveStep): void {
+    const epoch = this.epochOf(step, sign, detail);
     const isKept =
       step.event === 'fault' || step.event === 'repaired'
         ? this.status.groups.some(({ master }) => master === step.master)
@@ -98,8 +101,18 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
           'told' in STEPS[step.event] &&
           !this.tellsHistory(step.observer);
     if (!isKept) return;
-    this.chronicle.add({ ...step, event: releasedKind(step.event), timeMs: Math.round(step.timeMs) });
+    const kept = { ...step, event: releasedKind(step.event), timeMs: Math.round(step.timeMs), epoch };
+    this.chronicle.add(kept, this.survey.probes.get(step.observer)?.reading ?? null);
     this.showFailovers();
+  }
+
+  /** A stock sentinel publishes the epoch of its election in a message of its own, just before the start. */
+  private epochOf({ observer, name, event }: Step, sign: string, detail: string | null): string | undefined {
+    const { epochs } = this;
+    const election = `${observer} ${name}`;
+    if (sign === '+new-epoch') epochs.set(observer, detail ?? undefined);
+    if (event === 'attempt-started') epochs.set(election, epochs.get(observer));
+    return event === 'attempt-started' || event === 'elected' ? epochs.get(election) : undefined;
   }
 
   private fetchHistory(voter: string): void {
@@ -147,7 +160,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
 
   private showFailovers(): void {
     this.plan('failovers', SETTLING_MS.failovers, () => {
-      this.failovers = this.chronicle.failovers(this.survey.readings);
+      this.failovers = this.chronicle.failovers(this.survey.readings, this.status);
       this.emit('failovers');
     });
   }

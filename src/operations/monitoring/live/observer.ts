@@ -6,7 +6,7 @@ import type { Credentials } from '../../../client/credentials.js';
 import { FailoverSubscriptions } from '../../../client/failover-subscriptions.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { FAILOVER_CHANNEL } from '../../../base/resp/observers.js';
-import { printable } from '../reading/member-text.js';
+import { printable } from '../../../client/reply-text.js';
 import type { Mode } from '../reading/reading.js';
 import {
   SENTINEL_CHANNELS,

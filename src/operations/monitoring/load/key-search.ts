@@ -10,7 +10,7 @@ import { delay } from '../../../base/platform/delay.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { nameOfServer, type GroupStatus, type Status } from '../model/status.js';
-import { printable, printableData } from '../reading/member-text.js';
+import { printable, printableData } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import { elementsOf } from '../reading/questions.js';
 import type { Survey } from '../reading/survey.js';

@@ -1,9 +1,9 @@
 /** Reads the load of a topology when it is asked for. It has no timer, so it costs nothing between the requests. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { enumerated } from '../format.js';
+import { enumerated } from '../../../base/text/format.js';
 import { nameOfServer, type Status } from '../model/status.js';
-import { printableData } from '../reading/member-text.js';
+import { printableData } from '../../../client/reply-text.js';
 import type { Survey } from '../reading/survey.js';
 import { KeySearch } from './key-search.js';
 import type { Load, SlowCommand } from './load.js';

@@ -1,5 +1,5 @@
 /** The words and tables for the load, which the terminal and the page share. Pure. */
-import { enumerated, formatBytes, formatDuration } from '../format.js';
+import { enumerated, formatBytes, formatDuration } from '../../../base/text/format.js';
 import type { LargestKeys, Load, Memory, SlowCommand, Waits } from './load.js';
 
 export interface Table {

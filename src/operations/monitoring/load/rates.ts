@@ -1,7 +1,7 @@
 /** Turns samples into rates. A server that has restarted, changed its role or reset its counters counts from then on. Pure. */
 import { keyCountIn } from '../../../client/info.js';
 import { WAIT_LIMITS_MS } from '../../../proxy/waits.js';
-import { numberIn } from '../reading/member-text.js';
+import { numberIn } from '../../../client/reply-text.js';
 import type { Load, Memory, Waits, Work } from './load.js';
 import { commandsIn, type Counts, type Sample, type ServerSample } from './sample.js';
 

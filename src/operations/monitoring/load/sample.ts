@@ -4,7 +4,7 @@ import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { ProxyWaits } from '../../../proxy/waits.js';
 import type { Status } from '../model/status.js';
-import { fieldsOfLines, numberIn, printableData, type Fields } from '../reading/member-text.js';
+import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import { elementsOf } from '../reading/questions.js';
 import type { Survey } from '../reading/survey.js';

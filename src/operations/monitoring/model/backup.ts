@@ -1,21 +1,10 @@
 /** The state of the backup of `vedette serve`, from the reports of its members. Pure. */
-import { formatDuration } from '../format.js';
+import { formatDuration } from '../../../base/text/format.js';
+import type { BackupReport } from '../../../member/model/report.js';
 import type { BackupStatus } from './status.js';
 
 /** A follower is at most five seconds behind. A failover or a change of the follower takes less than this. */
 export const OLD_BACKUP_MS = 60_000;
-
-/** The part of a member's report about the backup. */
-export interface BackupReport {
-  readonly place: string;
-  /** Since when this member's follower runs; null if it has none. */
-  readonly runsSinceMs: number | null;
-  /** Its follower waits, because another one writes to the place. */
-  readonly isStandby: boolean;
-  /** The newest restorable moment that this member has heard of. */
-  readonly newestMs: number | null;
-  readonly problem: string | null;
-}
 
 export function backupStatus(reports: readonly BackupReport[], nowMs: number): BackupStatus | undefined {
   if (reports.length === 0) return undefined;

@@ -1,5 +1,5 @@
 /** The ends of the certificates of a member. Pure. */
-import { numberIn, type Fields } from '../reading/member-text.js';
+import { numberIn, type Fields } from '../../../client/reply-text.js';
 
 export interface CertificateEnd {
   readonly use: string;

@@ -5,8 +5,8 @@ import {
   describeRefusal,
   type ReplicaFacts,
 } from '../../../failover/replica-ranking.js';
-import { counted } from '../format.js';
-import { numberIn } from '../reading/member-text.js';
+import { counted } from '../../../base/text/format.js';
+import { numberIn } from '../../../client/reply-text.js';
 import {
   fileCheck,
   fileProblem,
@@ -65,16 +65,14 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
       .filter((replica) => supportersOf(replica).length < votes.needed)
       .flatMap((member) => {
         const harm = harmOfCutOff(member, group);
-        return harm === null
-          ? []
-          : { member, text: `${member.address} reaches too few masters, and ${harm}` };
+        return harm === null ? [] : { member, text: `${member.name} reaches too few masters, and ${harm}` };
       }),
     losesSight: () => false,
     doubts: [
       ...replicas
         .filter(({ isAlive, isSuspected, answer }) => isAlive && !isSuspected && answer === null)
         .map((replica) => ({
-          text: `whether ${replica.address} would take over`,
+          text: `whether ${replica.name} would take over`,
           members: [replica],
           isDecisive: true,
         })),

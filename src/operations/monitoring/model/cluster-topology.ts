@@ -3,17 +3,18 @@ import { formatAddress } from '../../../client/address.js';
 import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
-import { listed } from '../format.js';
-import type { Answer, ClusterView, Readings } from '../reading/reading.js';
+import { listed } from '../../../base/text/format.js';
+import { isSignOfLife, type Answer, type ClusterView, type Readings } from '../reading/reading.js';
 import { CLUSTER_DEFAULTS } from './cluster-election.js';
+import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
 import {
   answersById,
   commonest,
   compareAddresses,
   isVedette,
-  isSignOfLife,
   majorityOf,
+  nameAt,
   numberSetting,
   settingOf,
   type Candidate,
@@ -36,8 +37,13 @@ interface Node extends Server {
   readonly line: NodeView;
 }
 
-export function clusterTopology(readings: Readings): Topology {
-  const known = nodesIn(readings);
+type Namer = (node: Pick<Server, 'address' | 'hostname'>) => string;
+
+export function clusterTopology(
+  readings: Readings,
+  nameOf: Namer = ({ address }) => nameAt(address),
+): Topology {
+  const known = nodesIn(readings, nameOf);
   const { ranges, uncovered } = slotOwners(known);
   const nodes = withDisagreements(known, ranges);
   const masters = nodes.filter(({ id }) => ranges.has(id));
@@ -65,7 +71,7 @@ function slotCountIn(slots: readonly string[]): number {
   return rangesOf({ slots }).reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
-function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
+function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): Node[] {
   const answering = answersById(byAddress.values());
   // The newest views come first.
   const answers = [...answering.values()].map(({ answer }) => answer).sort((a, b) => b.atMs - a.atMs);
@@ -102,8 +108,13 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
         ? views.some(({ heardMs }) => (heardMs.get(id) ?? 0) > problem.sinceMs + CLOCK_ERROR_MS)
         : !hasEnded && isLinked(id, answers, problem?.sinceMs ?? 0);
     const heardMs = maxOf(views.map((view) => view.heardMs.get(id) ?? -Infinity)) + clockShiftMs;
+    const contactsMs = answers.flatMap((each) => {
+      const contactMs = each.cluster!.heardMs.get(id) ?? -Infinity;
+      return isAfterStart(each, contactMs) ? contactMs + clockShiftMs : [];
+    });
     return {
       address,
+      name: nameOf({ address, hostname: line.hostname }),
       id,
       line,
       answer,
@@ -111,6 +122,8 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
       problem,
       isAlive: answer !== null || isSignOfLife(problem) || (mayRun && isVouchedFor),
       isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
+      observedMs: (own ?? reading)?.observedMs ?? null,
+      lostMs: lostMsOf(hasNoAddress ? undefined : reading, contactsMs),
       lastHeardMs: heardMs > timeMs - LONGEST_SILENCE_MS ? Math.round(heardMs) : null,
       hostname: line.hostname,
       epoch: line.configEpoch,
@@ -171,7 +184,7 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
     return wronged.length === 0
       ? null
       : `considers ${listed(
-          wronged.map(({ address }) => address),
+          wronged.map(({ name }) => name),
           1,
         )} down`;
   };

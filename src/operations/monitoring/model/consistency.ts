@@ -1,7 +1,7 @@
 /** The results of the last consistency checks, from the servers' INFO. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import { counted, enumerated, formatDuration } from '../format.js';
-import { numberIn, type Fields } from '../reading/member-text.js';
+import { counted, enumerated, formatDuration } from '../../../base/text/format.js';
+import { numberIn, type Fields } from '../../../client/reply-text.js';
 import type { ConsistencyStatus, Status } from './status.js';
 import type { Group } from './topology.js';
 

@@ -1,9 +1,9 @@
 /** The outcome of a failover after the loss of some members, as the files *-election.ts predict it. */
 import type { CheckResult } from '../../../failover/checks.js';
 import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
-import { numberIn } from '../reading/member-text.js';
+import { numberIn } from '../../../client/reply-text.js';
 import { isSuspected } from '../reading/questions.js';
-import { counted, listed } from '../format.js';
+import { counted, listed } from '../../../base/text/format.js';
 import { busLink } from './facts/links.js';
 import { replicaLogin } from './facts/logins.js';
 import type { GroupStatus, Verdict } from './status.js';
@@ -145,8 +145,8 @@ function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): 
 export function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
   if (member === candidate) return null;
   const code = linkCheck(candidate, member)?.code ?? 'ok';
-  if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;
+  if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.name}`;
   return canLogIn(candidate, member) && code === 'ok'
     ? null
-    : `${member.address} refuses its masteruser or masterauth`;
+    : `${member.name} refuses its masteruser or masterauth`;
 }

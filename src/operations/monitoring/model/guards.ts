@@ -1,5 +1,5 @@
 /** Reads what the data-loss guards of sentinels and servers report. Pure. */
-import { addressIn, type Fields } from '../reading/member-text.js';
+import { addressIn, type Fields } from '../../../client/reply-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import { isGettingData } from './replica-facts.js';
 import { isVedette, type Candidate, type Group, type Hold, type Server } from './topology.js';

@@ -1,7 +1,7 @@
 /** The rows of the members. Pure. */
-import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import { replicationLink } from './facts/links.js';
-import { progressIn } from './progress.js';
+import { progressIn } from '../../../member/model/progress.js';
 import { lagOf } from './replica-facts.js';
 import type { MemberState, MemberStatus } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
@@ -38,15 +38,18 @@ function serverRow(server: Server, knownRole: 'master' | 'replica', group: strin
 }
 
 function row(peer: Peer, role: MemberStatus['role'], group: string | null): MemberStatus {
-  const { address, id, answer, lastAnswer, epoch, disagreement } = peer;
+  const { address, name, id, answer, lastAnswer, epoch, disagreement } = peer;
   return {
     address,
+    name,
     id,
     role,
     group,
     state: stateOf(peer),
     progress: progressIn(answer?.info),
     problem: peer.problem?.text ?? null,
+    observedMs: peer.observedMs,
+    downSinceMs: peer.isAlive ? null : peer.lostMs,
     version: lastAnswer === null ? null : versionOf(lastAnswer.info),
     follows: null,
     epoch,

@@ -1,6 +1,6 @@
 /** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
-import { enumerated, formatDuration } from '../format.js';
-import { numberIn } from '../reading/member-text.js';
+import { enumerated, formatDuration } from '../../../base/text/format.js';
+import { numberIn } from '../../../client/reply-text.js';
 import { certificateEnds } from './certificates.js';
 import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election.js';
 import { blame, blameFaulty, type Blame } from './findings/rule.js';
@@ -28,7 +28,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
     yield {
       code: 'no-successor',
       title: 'The sentinels would lose the successor',
-      text: `most sentinels cannot reach ${winner.address} or authenticate there, and would consider the new master down`,
+      text: `most sentinels cannot reach ${winner.name} or authenticate there, and would consider the new master down`,
       members: [winner],
       fix: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
       causedBy: [blame(winner)],
@@ -72,7 +72,7 @@ export function* expiredCertificates(servers: readonly Server[], timeMs: number)
     yield {
       code: 'certificate',
       title: 'Clients cannot connect with TLS',
-      text: `the certificate of ${server.address} has expired, so new TLS connections to it fail`,
+      text: `the certificate of ${server.name} has expired, so new TLS connections to it fail`,
       members: [server],
       fix: (shell) => [shell.renew(server, 'tls-cert-file')],
       causedBy: [{ address: server.address, codes: ['certificate'] }],
@@ -125,14 +125,14 @@ function* risksAt(
   yield {
     code: 'passwords-differ',
     title: "A replica lacks a user or password of the master's ACL",
-    text: `${winner.address} would refuse the login of ${enumerated(users)} after a failover, because replication does not copy users and passwords`,
+    text: `${winner.name} would refuse the login of ${enumerated(users)} after a failover, because replication does not copy users and passwords`,
     members,
     fix: (shell) =>
       users.map((user) =>
         user === 'default'
           ? equalPassword(winner, master, shell)
           : inWords(
-              `Create the user ${user} at ${winner.address} as it is at the master.`,
+              `Create the user ${user} at ${winner.name} as it is at the master.`,
               shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
             ),
       ),
@@ -156,27 +156,24 @@ export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
   yield {
     code: 'disagreement',
     title: 'Most sentinels consider a running master down',
-    text: `most sentinels consider ${master.address} down although it is running, so clients that check this, such as redis-py, avoid it`,
+    text: `most sentinels consider ${master.name} down although it is running, so clients that check this, such as redis-py, avoid it`,
     members: [master],
     fix: () => [],
   };
 }
 
 /** The loss beyond the last moments of writes, which asynchronous replication always risks. */
-function lossAt(
-  { address, answer, info, facts, isLinked, isHolder }: Candidate,
-  master: Server,
-): string | null {
+function lossAt({ name, answer, info, facts, isLinked, isHolder }: Candidate, master: Server): string | null {
   if (facts.dataGeneration === 0) {
     const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
     return isEmpty
-      ? `${address} has none of the data, so all data would be lost`
-      : `${address} has not synchronized with the master, so its data may be stale or unrelated`;
+      ? `${name} has none of the data, so all data would be lost`
+      : `${name} has not synchronized with the master, so its data may be stale or unrelated`;
   }
   // All links break with the master.
   if (isLinked !== false || !master.isAlive || isHolder) return null;
   const since = facts.masterLinkDownMs > 0 ? ` for ${formatDuration(facts.masterLinkDownMs)}` : '';
-  return `${address} has had no link to the master${since}, so all writes since then would be lost`;
+  return `${name} has had no link to the master${since}, so all writes since then would be lost`;
 }
 
 /** Replication does not copy users. */
@@ -202,17 +199,17 @@ function lockedOutAt(winner: Server, master: Server): string[] {
 export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): Iterable<Doubt> {
   const [winner] = election.winners;
   if (winner === undefined) return;
-  const { answer, info, address } = winner;
+  const { answer, info, name } = winner;
   const followers = followersOf(winner, election.directed);
   const heard = followers.filter((follower) => follower.answer !== null);
   if (heard.length < replicasNeededBy(winner) && followers.length >= replicasNeededBy(winner)) {
     const members = followers.filter((follower) => !heard.includes(follower));
-    yield { text: `whether enough replicas would follow ${address}`, members, isDecisive: true };
+    yield { text: `whether enough replicas would follow ${name}`, members, isDecisive: true };
   }
   const members = replicas.filter(({ isAlive, facts }) => isAlive && facts.durable?.isMember === true);
   const unheard = members.filter((member) => member.answer === null);
   if (unheard.length > 0 && members.length - unheard.length < (numberIn(info, 'durable_answers_needed') ?? 0))
-    yield { text: `whether enough members would answer ${address}`, members: unheard, isDecisive: true };
+    yield { text: `whether enough members would answer ${name}`, members: unheard, isDecisive: true };
   const untried = members.filter((member) => member !== winner && linkCheck(winner, member) === null);
   if (
     answer?.cluster === null &&
@@ -220,20 +217,20 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
   ) {
     // That release has no such trial, so no right or repair could end the doubt.
     const isDecisive = info.get('vedette_version') !== '0.1.0';
-    const text = `whether ${address} reaches the other replicas`;
+    const text = `whether ${name} reaches the other replicas`;
     yield { text, members: [winner], isDecisive, isOutdated: answer.checks.own.has('') };
   }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
   if (answer === null || (answer.settings.size === 0 && dependsOnSettings))
     yield {
-      text: `whether ${address} would accept writes as the master`,
+      text: `whether ${name} would accept writes as the master`,
       members: [winner],
       isDecisive: true,
     };
   else if (!answer.checks.rights?.users && answer.settings.size === 0)
     yield {
-      text: `whether ${address} has the passwords of the master`,
+      text: `whether ${name} has the passwords of the master`,
       members: [winner],
       isDecisive: false,
     };

@@ -2,7 +2,7 @@
 import { PASSED, type CheckResult } from '../../../failover/checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
-import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import {
   fileCheck,
@@ -66,7 +66,7 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
     ),
     delays: spoilers.map(({ sentinel: member }) => ({
       member,
-      text: `the sentinel ${member.address} may be elected and can promote no replica, which costs twice the failover-timeout`,
+      text: `the sentinel ${member.name} may be elected and can promote no replica, which costs twice the failover-timeout`,
     })),
     losesSight: (winner) => {
       const blind = standing.filter(
@@ -78,7 +78,7 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
       able.length === 0 && unheard.length > 0
         ? [
             {
-              text: `whether ${unheard[0].address} could lead a failover`,
+              text: `whether ${unheard[0].name} could lead a failover`,
               members: unheard,
               isDecisive: true,
             },
@@ -254,7 +254,7 @@ function doubtsAbout(able: readonly Leader[], name: string): Doubt[] {
   const unchecked = able.filter(({ sentinel, winner }) => presentCheck(sentinel, name, winner!) === null);
   if (unchecked.length > 0) {
     const members = [...new Set(unchecked.map(({ winner }) => winner!))];
-    const text = `whether the sentinels may promote ${members[0].address}`;
+    const text = `whether the sentinels may promote ${members[0].name}`;
     doubts.push({ text, members, isDecisive: unchecked.length === able.length });
   }
   if (able.length > 0 && able.every(({ votes, unheard }) => votes.working - unheard.length < votes.needed))

@@ -1,8 +1,9 @@
 /** Puts the views of all sentinels and the answers of their servers together. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
-import type { Answer, Readings, SentinelView } from '../reading/reading.js';
+import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
+import { isSignOfLife, type Answer, type Readings, type SentinelView } from '../reading/reading.js';
 import { hasLostData, holdAt, holdersAt } from './guards.js';
+import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
 import {
   flagsOf,
@@ -17,7 +18,6 @@ import {
   answersById,
   commonest,
   compareAddresses,
-  isSignOfLife,
   isVedette,
   majorityOf,
   type Candidate,
@@ -40,10 +40,10 @@ interface Watcher {
   readonly view: SentinelView;
 }
 
-/** The fields that a sentinel has for another member, and when it was asked. */
+/** The fields that a sentinel has for another member, and the answer that they are part of. */
 interface Opinion {
   readonly fields: Fields;
-  readonly atMs: number;
+  readonly answer: Answer;
 }
 
 export function sentinelTopology(readings: Readings): Topology {
@@ -83,7 +83,7 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
   for (const { answer } of answering.values()) {
     for (const fields of viewsOf(answer).flatMap(({ sentinels }) => sentinels)) {
       const id = fields.get('runid') ?? '';
-      opinions.set(id, [...(opinions.get(id) ?? []), { fields, atMs: answer.atMs }]);
+      opinions.set(id, [...(opinions.get(id) ?? []), { fields, answer }]);
     }
   }
   const peerOf = (id: string, address: string, known: readonly Opinion[]): Peer => {
@@ -95,6 +95,7 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
       answer === null ? [] : viewsOf(answer).map(({ fields }) => numberIn(fields, 'config-epoch') ?? 0);
     return {
       address,
+      name: address,
       id,
       answer,
       lastAnswer: answer ?? (isReplaced ? null : (reading?.lastAnswer ?? null)),
@@ -108,7 +109,9 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
           (isVouchedFor(known, reading?.problem ?? null) ||
             known.some(({ fields }) => isHeardButUnreachable(fields)))),
       isSuspected: isSuspectedByMost(known),
+      observedMs: (answering.get(id) ?? reading)?.observedMs ?? null,
       lastHeardMs: lastHeardIn(known, clockShiftMs),
+      lostMs: lostMsOf(reading, contactsIn(known, clockShiftMs)),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
       disagreement: null,
     };
@@ -124,7 +127,7 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
 
 /** Whether a sentinel has heard from a member that does not answer this program. */
 function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): boolean {
-  return opinions.some(({ fields, atMs }) => {
+  return opinions.some(({ fields, answer: { atMs } }) => {
     // A view from before the problem says nothing about it.
     if (!isReached(fields) || atMs < (problem?.sinceMs ?? 0)) return false;
     const heardMs = atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
@@ -134,11 +137,19 @@ function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): b
 
 /** A sentinel that has started later counts from its own start, so the earliest time is the best one. */
 function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number | null {
-  const times = opinions.flatMap(({ fields, atMs }) => {
+  const times = opinions.flatMap(({ fields, answer: { atMs } }) => {
     const silentMs = numberIn(fields, 'last-ok-ping-reply');
     return silentMs === null ? [] : [Math.round(atMs - silentMs + clockShiftMs)];
   });
   return times.sort((a, b) => a - b).at(0) ?? null;
+}
+
+/** A failover and a reset make a sentinel count anew too. Then it lacks the server's id until the server answers. */
+function contactsIn(opinions: readonly Opinion[], clockShiftMs: number): number[] {
+  return opinions.flatMap(({ fields, answer }) => {
+    const heardMs = answer.atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
+    return fields.get('runid') !== '' && isAfterStart(answer, heardMs) ? heardMs + clockShiftMs : [];
+  });
 }
 
 function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
@@ -173,7 +184,7 @@ function groupOf(
     fields.get('runid') === readings.byAddress.get(address)?.answer?.id;
   for (const { sentinel, view } of watchers) {
     for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
-      const opinion = { fields, atMs: sentinel.answer!.atMs };
+      const opinion = { fields, answer: sentinel.answer! };
       opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
     }
   }
@@ -282,17 +293,21 @@ export function serverOf(
   address: string,
   opinions: readonly Opinion[],
 ): Server {
-  const { answer = null, lastAnswer = null, problem = null } = byAddress.get(address) ?? {};
+  const reading = byAddress.get(address);
+  const { answer = null, lastAnswer = null, problem = null, observedMs = null } = reading ?? {};
   const known = (opinions.find(({ fields }) => isReached(fields)) ?? opinions.at(0))?.fields ?? new Map();
   return {
     address,
+    name: address,
     id: answer?.id ?? known.get('runid') ?? '',
     answer,
     lastAnswer,
     problem,
     isAlive: answer !== null || isSignOfLife(problem) || isVouchedFor(opinions, problem),
     isSuspected: isSuspectedByMost(opinions),
+    observedMs,
     lastHeardMs: lastHeardIn(opinions, clockShiftMs),
+    lostMs: lostMsOf(reading, contactsIn(opinions, clockShiftMs)),
     epoch: null,
     disagreement: null,
     info: answer?.info ?? infoFrom(known),
@@ -325,11 +340,15 @@ function disagreementOf({ view }: Watcher, master: Server): string | null {
   return isBlind && master.answer !== null ? SUSPECTS_MASTER : null;
 }
 
-export function roleDisagreement({ answer, info }: Server, master: Server): string | null {
+export function roleDisagreement(
+  { answer, info }: Server,
+  master: Server,
+  nameOf = (address: string): string => address,
+): string | null {
   if (answer === null) return null;
   if (info.get('role') === 'master') return 'acts as a master';
   const followed = addressIn(info, 'master_host', 'master_port');
   // The same master may have another name here. Then the replica has its stream.
   const hasStream = master.answer === null || info.get('master_replid') === master.info.get('master_replid');
-  return followed === master.address || hasStream ? null : `follows ${followed}`;
+  return followed === master.address || hasStream ? null : `follows ${nameOf(followed)}`;
 }

@@ -1,6 +1,6 @@
 /** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
 import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
-import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import type { Peer } from './topology.js';
 

@@ -1,8 +1,8 @@
 /** Predicts the election among durable servers that need no sentinel. While they have no master, it repeats their own refusals. Pure. */
 import { rankReplicas, type ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { numberIn } from '../reading/member-text.js';
+import { numberIn } from '../../../client/reply-text.js';
 import { fileProblem, missingConsent, refusedIn, type Election } from './election.js';
-import { majorityOf, type Candidate, type Group, type Peer } from './topology.js';
+import { majorityOf, nameIn, type Candidate, type Group, type Peer } from './topology.js';
 
 export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election {
   const { master, replicas, voters, witnesses = [], limits } = group;
@@ -15,9 +15,7 @@ export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election 
     if (replica.answer === null) return null;
     if (!limits.membersOnly) return 'durable mode is not on yet';
     const own =
-      master.info.get('durable_state') === 'leading' && master.answer
-        ? ''
-        : replica.info.get('durable_refusal');
+      master.info.get('durable_state') === 'leading' && master.answer ? '' : ownRefusalOf(replica, group);
     return own || missingConsent(replica, group, lost, absentWitnesses);
   };
   const facts = replicas.map((replica): ReplicaFacts => ({
@@ -42,4 +40,11 @@ export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election 
     losesSight: () => false,
     doubts: [],
   };
+}
+
+function ownRefusalOf({ info }: Candidate, group: Group): string | undefined {
+  const awaited = info.get('durable_awaited_copies')?.match(/[^,]+/g);
+  return awaited
+    ? `an acknowledged write may be only at ${awaited.map((address) => nameIn(group, address)).join(' or ')}`
+    : info.get('durable_refusal');
 }

@@ -3,10 +3,10 @@
  * show it. It is plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
 import type { VoterState, Wait } from '../../../failover/durable/wait.js';
-import { counted } from '../format.js';
+import { counted } from '../../../base/text/format.js';
 import type { Action } from './advice/step.js';
 import type { Fact } from './facts/fact.js';
-import type { OverloadReport } from './overload.js';
+import type { OverloadReport } from '../../../member/model/overload.js';
 
 /** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
@@ -67,6 +67,8 @@ export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected
 /** Figures are null where the member does not answer or has none. */
 export interface MemberStatus {
   readonly address: string;
+  /** What the sentences of the status call it. */
+  readonly name: string;
   readonly id: string;
   /** The role that the member itself reports. If it does not answer, the role that the others know. */
   readonly role: 'master' | 'replica' | 'sentinel';
@@ -77,6 +79,10 @@ export interface MemberStatus {
   readonly progress: string | null;
   /** Why it does not answer. */
   readonly problem: string | null;
+  /** The wall-clock time at which it was last asked; null if it has not been. */
+  readonly observedMs: number | null;
+  /** The wall-clock time at which it went down; null if it runs, or if nobody who answers has seen that. */
+  readonly downSinceMs: number | null;
   /** `vedette 0.1.0`, `redis 7.0.15`, `valkey 9.1.0` */
   readonly version: string | null;
   /** The address of the master that a replica follows. */
@@ -135,7 +141,7 @@ export interface GroupStatus {
   readonly isDurable: boolean;
   /** The sentinels, the masters of a cluster, or the members of `vedette serve`. `working` counts those that would vote after the master's death. */
   readonly voters: { readonly known: number; readonly working: number; readonly needed: number };
-  /** The text of the verdict, with the names of members in place of the addresses of their parts. */
+  /** The text of the verdict. */
   readonly forecast: string;
   readonly verdict: Verdict;
   /** Absent before the first consistency check. */

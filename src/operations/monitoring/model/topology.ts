@@ -1,12 +1,14 @@
 /** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
 import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { numberIn, partsOf, type Fields } from '../reading/member-text.js';
+import { numberIn, partsOf, type Fields } from '../../../client/reply-text.js';
 import type { Answer, Problem, Reading } from '../reading/reading.js';
 
 /** A member, with its own answer and the opinion of the voters. */
 export interface Peer {
   /** The address that the other members know. */
   readonly address: string;
+  /** What sentences call it: under `vedette serve` the name of its member, and otherwise its address. */
+  readonly name: string;
   readonly id: string;
   /** Its own answer, which may have come from another of its addresses. */
   readonly answer: Answer | null;
@@ -17,8 +19,12 @@ export interface Peer {
   readonly isAlive: boolean;
   /** Most voters do not reach it. */
   readonly isSuspected: boolean;
-  /** The wall-clock time at which the voters have last heard from it; null if they do not tell. */
+  /** The wall-clock time at which this program has last asked it; null if it has not. */
+  readonly observedMs: number | null;
+  /** No voter has heard from it since this wall-clock time, which may be that of the voter's start. Null if they do not tell. */
   readonly lastHeardMs: number | null;
+  /** The time of its last sign of life, if this program or a voter has seen that. */
+  readonly lostMs: number | null;
   /** The host name that a node of a cluster announces beside its address. */
   readonly hostname?: string;
   readonly epoch: number | null;
@@ -100,11 +106,6 @@ export function answersById(readings: Iterable<Reading>): Map<string, Reading & 
   return byId;
 }
 
-/** Whether the member has shown that it runs, although it has not answered the questions. */
-export function isSignOfLife(problem: Problem | null | undefined): boolean {
-  return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
-}
-
 export function isVedette({ lastAnswer }: Pick<Peer, 'lastAnswer'>): boolean {
   return lastAnswer?.info.has('vedette_version') === true;
 }
@@ -146,6 +147,16 @@ export function electsByItself(server: Server): boolean {
     server.info.has('durable_state') &&
     (numberSetting(server, 'durable-election-timeout') ?? 0) > 0
   );
+}
+
+/** The name of an instance that no member runs. A node without an address is called by its id. */
+export function nameAt(address: string): string {
+  return hasAddress({ address }) ? address : `node ${address.slice(0, 8)}`;
+}
+
+/** The name of one of the servers of a group. */
+export function nameIn({ master, replicas }: Pick<Group, 'master' | 'replicas'>, address: string): string {
+  return [master, ...replicas].find((server) => server.address === address)?.name ?? address;
 }
 
 /** A node of a cluster whose address the others have dropped is shown as the start of its id, with the port 0. */

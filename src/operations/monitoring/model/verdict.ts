@@ -4,7 +4,7 @@
  * A group is healthy on evidence alone: the master takes writes, enough voters would vote, a replica would take the order
  * and would then serve all data, and none of this is in doubt. The replicas are ranked by the function that failovers use.
  */
-import { counted, formatBytes, formatDuration, listed } from '../format.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { clusterElection } from './cluster-election.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
 import { acceptsWrites } from './facts/fact.js';
@@ -15,7 +15,15 @@ import { doubtsAboutSuccessor, expiredCertificates, risksOf, wrongSuspicion, typ
 import { sentinelElection } from './sentinel-election.js';
 import { serverElection } from './server-election.js';
 import type { Verdict } from './status.js';
-import { electsByItself, LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
+import {
+  electsByItself,
+  LOOPBACK,
+  machineOf,
+  nameIn,
+  type Candidate,
+  type Group,
+  type Peer,
+} from './topology.js';
 import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './writes.js';
 
 /** A verdict, with the parts from which findings are made. */
@@ -47,7 +55,7 @@ const ELECTIONS: Readonly<Record<Group['electors'], Elect>> = {
 export function judge(group: Group, timeMs: number): Judgement {
   const election = ELECTIONS[group.electors](group, new Set());
   const { votes, refused } = election;
-  const replicaObstacle = replicaObstacleIn(election);
+  const replicaObstacle = replicaObstacleIn(election, group);
   const obstacle = voteObstacleIn(election, group) ?? replicaObstacle;
   const cause = causeOfOutage(group, obstacle);
   const outage = cause?.text ?? null;
@@ -129,10 +137,10 @@ function resultOf({ winners }: Election, isDown = false): string {
   return `${isDown ? 'The' : 'the'} servers would elect a master, but clients that ask the sentinels would not find it`;
 }
 
-function replicaObstacleIn({ winners, refused }: Election): string | null {
+function replicaObstacleIn({ winners, refused }: Election, group: Group): string | null {
   if (winners.length > 0) return null;
   if (refused.length === 0) return 'it has no replica';
-  return listed(refused.map(({ replica, reason }) => `${replica} (${reason})`));
+  return listed(refused.map(({ replica, reason }) => `${nameIn(group, replica)} (${reason})`));
 }
 
 /** Null if nothing fails with the master, or if all are on one host, which the finding `one-host` tells. */
@@ -143,7 +151,7 @@ function hostLossOf(group: Group): HostLoss | null {
   const members = others.filter((member) => machineOf(member) === host);
   if (host === LOOPBACK || members.length === others.length || members.length === 0) return null;
   const election = ELECTIONS[group.electors](group, new Set(members));
-  const obstacle = voteObstacleIn(election, group) ?? replicaObstacleIn(election);
+  const obstacle = voteObstacleIn(election, group) ?? replicaObstacleIn(election, group);
   const cause =
     obstacle === null ? [...risksOf(election, group)].at(0)?.text : `${resultOf(election)}: ${obstacle}`;
   const winners = obstacle === null ? election.winners : [];
@@ -175,10 +183,11 @@ function textOf(
   const { master, takesMs, takesAfterExitMs, takesIfBusyMs } = group;
   const sentences = [
     outage === null
-      ? `If ${master.address} died now,`
-      : `${master.address} ${master.isAlive ? 'does not serve' : 'is down'}: ${outage}.`,
+      ? `If ${master.name} died now,`
+      : `${master.name} ${master.isAlive ? 'does not serve' : 'is down'}: ${outage}.`,
   ];
-  const who = rivals.length === 0 ? successor : `${successor} (or ${listed(rivals)})`;
+  const nameOf = (address: string): string => nameIn(group, address);
+  const who = `${nameOf(successor ?? '')}${rivals.length === 0 ? '' : ` (or ${listed(rivals.map(nameOf))})`}`;
   if (successor === null) {
     sentences.push(`${result}: ${obstacle}.`);
   } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
@@ -192,7 +201,7 @@ function textOf(
       `${outage === null ? '' : 'If it died, '}${who} would take over in about ${formatDuration(takesMs)}${later}${sooner}.`,
     );
     if (successorsWithoutHost.length > 0 && !successorsWithoutHost.includes(successor))
-      sentences.push(`If its host failed, ${successorsWithoutHost[0]} would.`);
+      sentences.push(`If its host failed, ${nameOf(successorsWithoutHost[0])} would.`);
     if (tellsLoss) sentences.push(facts.loss!);
   }
   if (risks.length > 0) sentences.push(`But ${risks[0]}.`);

@@ -1,7 +1,7 @@
 /** Whether a master takes writes now, and whether a replica would as the master. Pure. */
-import { counted, formatBytes } from '../format.js';
+import { counted, formatBytes } from '../../../base/text/format.js';
 import { fieldsOfValue } from '../../../client/info.js';
-import { numberIn } from '../reading/member-text.js';
+import { numberIn } from '../../../client/reply-text.js';
 import type { Doubt } from './election.js';
 import { hasLostData } from './guards.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
@@ -127,7 +127,7 @@ export function doubtAboutWrites(master: Server): Doubt | null {
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
   if (answer !== null && (answer.write !== null || answer.settings.size > 0 || !dependsOnSettings))
     return null;
-  return { text: `whether ${master.address} accepts writes`, members: [master], isDecisive: true };
+  return { text: `whether ${master.name} accepts writes`, members: [master], isDecisive: true };
 }
 
 /** A reason against writes, with the setting that removes it. */
@@ -141,7 +141,7 @@ export interface Unfitness {
 export function unfitnessOf(replica: Server, master: Server, followers: number): Unfitness | null {
   const refusal = (subject: string, cause: string, fix: Unfitness['fix'] = null): Unfitness => ({
     title: `${subject} would stop the writes after a failover`,
-    text: `${replica.address} would refuse writes, because ${cause}`,
+    text: `${replica.name} would refuse writes, because ${cause}`,
     fix,
   });
   const following = `${followers === 0 ? 'no replica' : `only ${counted(followers, 'replica')}`} would follow it`;
@@ -170,7 +170,7 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
   return canEvict(replica)
     ? {
         title: 'The setting maxmemory would evict keys after a failover',
-        text: `${replica.address} would evict keys, because ${cause}`,
+        text: `${replica.name} would evict keys, because ${cause}`,
         fix,
       }
     : refusal('The setting maxmemory', cause, fix);

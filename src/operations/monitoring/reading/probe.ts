@@ -8,10 +8,10 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import { Denials } from './denials.js';
-import { numberIn, partsOf, printable, type Fields } from './member-text.js';
+import { numberIn, partsOf, printable, type Fields } from '../../../client/reply-text.js';
 import { askMember, type Ask } from './questions.js';
 import { Trials } from './trials.js';
-import type { Answer, MemberKind, Problem, Reading } from './reading.js';
+import { isSignOfLife, type Answer, type MemberKind, type Problem, type Reading } from './reading.js';
 
 export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
 
@@ -123,6 +123,7 @@ export class Probe {
     const { address, kind } = this.options;
     const earlier = this.reading?.answer ?? null;
     const atMs = this.platform.clock.monotonicMs();
+    const observedMs = Math.round(this.platform.clock.nowMs());
     const wasConnected = this.connection !== null;
     try {
       const reusable = isBrief && wasConnected ? earlier : null;
@@ -139,7 +140,7 @@ export class Probe {
         streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
         applicationCommandsPerSecond: commandRate(facts.info, atMs, earlier),
       };
-      this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
+      this.reading = { address, kind, answer, problem: null, lastAnswer: answer, observedMs, lostMs: null };
     } catch (error) {
       if (!isError(error)) throw error;
       const sinceMs = this.reading?.problem?.sinceMs ?? atMs;
@@ -153,8 +154,10 @@ export class Probe {
       const cause = isUnresolved
         ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER }
         : await this.withRefusal(problem);
-      const lastAnswer = this.reading?.lastAnswer ?? null;
-      this.reading = { address, kind, answer: null, problem: cause, lastAnswer };
+      const { lastAnswer = null, lostMs: lostBeforeMs = null, problem: before } = this.reading ?? {};
+      const wasAlive = earlier !== null || isSignOfLife(before);
+      const lostMs = isSignOfLife(cause) ? null : wasAlive ? observedMs : lostBeforeMs;
+      this.reading = { address, kind, answer: null, problem: cause, lastAnswer, observedMs, lostMs };
     }
   }
 

@@ -12,7 +12,7 @@ import {
   printable,
   printableLines,
   type Fields,
-} from './member-text.js';
+} from '../../../client/reply-text.js';
 import type { Answer, ClusterView, MemberKind, SentinelView } from './reading.js';
 
 /** Sends a command. An error reply is a reply. Rejects if the connection fails. */

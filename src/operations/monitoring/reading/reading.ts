@@ -1,8 +1,8 @@
 /** The answers of the members of a topology. The model is made from these values alone. */
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../../failover/checks.js';
-import type { Status } from '../model/status.js';
-import type { Fields } from './member-text.js';
+import type { ReportedGroup } from '../model/served/reported-group.js';
+import type { Fields } from '../../../client/reply-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
 
@@ -30,6 +30,11 @@ export interface Problem {
   readonly text: string;
   /** When the first question without an answer was asked, on the monotonic clock. */
   readonly sinceMs: number;
+}
+
+/** Whether the member has shown that it runs, although it has not answered the questions. */
+export function isSignOfLife(problem: Problem | null | undefined): boolean {
+  return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
 }
 
 /** One master as one sentinel sees it. */
@@ -154,11 +159,16 @@ export interface Reading {
   readonly problem: Problem | null;
   /** The latest answer, also while there is a problem. */
   readonly lastAnswer: Answer | null;
+  /** When it was last asked, on the wall clock. */
+  readonly observedMs: number;
+  /** When it first gave no sign of life after it had given one, on the wall clock; null if this program has not seen that. */
+  readonly lostMs: number | null;
 }
 
 export interface Readings {
   readonly mode: Mode;
-  readonly group?: ManagedGroup;
+  /** Only for `vedette serve`: what its members report. */
+  readonly group?: ReportedGroup;
   /** Wall-clock time. */
   readonly timeMs: number;
   /** The wall-clock time minus the monotonic one. */
@@ -175,17 +185,4 @@ export interface Readings {
 export interface LoginWords {
   readonly server: readonly string[];
   readonly sentinel: readonly string[];
-}
-
-/** The members of `vedette serve`, at one moment. They know their group, so they lead the probes and interpret their results. */
-export interface ManagedGroup {
-  /** The addresses to probe, whether or not an instance names them. */
-  readonly instances: ReadonlyMap<string, MemberKind>;
-  /** Whether sentinels may decide its failovers, as in 0.2.0. */
-  readonly mayHaveSentinels: boolean;
-  /** The servers of members that the answer of this instance names. Other servers are read without a login. */
-  layoutServersIn(address: string, answer: Answer): readonly string[];
-  assess(readings: Readings, cli: readonly string[]): Status;
-  /** Returns a function that replaces the addresses in a text by the names of the members. */
-  namer(readings: Readings): (text: string) => string;
 }

@@ -3,7 +3,14 @@ import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { CheckResult } from '../../../failover/checks.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { fieldsOfMap, numberIn, partsOf, printable, printableLines, type Fields } from './member-text.js';
+import {
+  fieldsOfMap,
+  numberIn,
+  partsOf,
+  printable,
+  printableLines,
+  type Fields,
+} from '../../../client/reply-text.js';
 import type { ProbeOptions } from './probe.js';
 import { elementsOf, type Facts } from './questions.js';
 import type { Refusals, Rejection, Rights, Subscriber, User } from './reading.js';

@@ -6,9 +6,11 @@ import { SentinelLogins } from '../../../client/sentinel-logins.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { MembersLoad } from '../load/sample.js';
-import { addressIn, listedReplicas, partsOf } from './member-text.js';
+import { addressIn, listedReplicas, partsOf } from '../../../client/reply-text.js';
+import type { ReportedGroup } from '../model/served/reported-group.js';
+import { layoutServersIn } from './layout-servers.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type { Answer, LoginWords, ManagedGroup, MemberKind, Mode, Reading, Readings } from './reading.js';
+import type { Answer, LoginWords, MemberKind, Mode, Reading, Readings } from './reading.js';
 
 /** A topology, and how to get into its members. */
 export interface Target {
@@ -24,7 +26,7 @@ export interface Target {
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers. */
-  readonly group?: () => ManagedGroup;
+  readonly group?: () => ReportedGroup;
   readonly askMembersLoad?: () => Promise<MembersLoad>;
 }
 
@@ -109,8 +111,9 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const answer = probe.reading?.answer ?? null;
     if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
     if (this.isExternal(probe.options.address, probe.options.kind)) return;
-    if (answer.cluster === null)
-      for (const address of this.target.group?.().layoutServersIn(probe.options.address, answer) ?? [])
+    const group = answer.cluster === null ? this.target.group?.() : undefined;
+    if (group !== undefined)
+      for (const address of layoutServersIn(probe.options.address, answer, group.mayHaveSentinels))
         this.layoutServers.add(address);
     const mayNameServers =
       probe.options.kind !== 'sentinel' || !this.guardsPassword || this.seeds.includes(probe.options.address);

@@ -11,7 +11,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { Denials } from './denials.js';
-import { addressIn, fieldsOfMap, printable } from './member-text.js';
+import { addressIn, fieldsOfMap, printable } from '../../../client/reply-text.js';
 import type { ProbeOptions } from './probe.js';
 import { elementsOf, type Facts } from './questions.js';
 import type { Answer, Checks, ClusterView, WriteTrial } from './reading.js';

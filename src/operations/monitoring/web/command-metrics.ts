@@ -2,7 +2,7 @@
 import { fieldsOfValue } from '../../../client/info.js';
 import type { Monitor } from '../live/monitor.js';
 import { answerOf, askAllInfo, askSlowLog, commandsIn, dataProbes, linesWith } from '../load/sample.js';
-import { numberIn, type Fields } from '../reading/member-text.js';
+import { numberIn, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import { EXPORTER_HELP, type Scrape } from './metrics.js';
 

@@ -5,7 +5,7 @@ import type { HttpResponse } from '../../../base/platform/http.js';
 import { certificateEnds } from '../model/certificates.js';
 import { flagsOf } from '../model/sentinel-views.js';
 import { FINDING_CODES, type ServedMemberStatus, type Status } from '../model/status.js';
-import { listedReplicas, numberIn, partsOf } from '../reading/member-text.js';
+import { listedReplicas, numberIn, partsOf } from '../../../client/reply-text.js';
 import type { Answer, Readings } from '../reading/reading.js';
 import { respond } from './site.js';
 import { CONSISTENCY_OUTCOMES } from '../model/consistency.js';

@@ -5,7 +5,7 @@ import { shardStates } from '../../../../src/operations/backup/following/shard-s
 import type { NodeState } from '../../../../src/operations/backup/taking/server-state.js';
 import { withoutSessions } from '../../../../src/operations/backup/taking/without-sessions.js';
 import { parseClusterNodes } from '../../../../src/client/cluster-nodes.js';
-import type { BackupReport } from '../../../../src/operations/monitoring/model/backup.js';
+import type { BackupReport } from '../../../../src/member/model/report.js';
 import { SnapshotFrame } from '../../../../src/engine/persistence/snapshot/snapshot-frame.js';
 import { addressingsOf, isExcepted } from '../../../../src/base/platform/node/storage/s3-settings.js';
 import { partBytes } from '../../../../src/base/platform/node/storage/s3.js';

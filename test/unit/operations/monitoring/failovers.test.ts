@@ -46,7 +46,9 @@ test('without a promotion no time counts as the announcement', () => {
 
 test('a sentinel without a quorum raises a false alarm only while the master answers', () => {
   const steps = [step(0, 's:1', 'suspected'), step(1000, 's:1', 'held-back')];
-  const [[open], [ended]] = [steps, [...steps, step(5000, 's:1', 'cleared')]].map(failoversOf);
+  const [[open], [ended]] = [steps, [...steps, step(5000, 's:1', 'cleared')]].map((each) =>
+    failoversOf(each),
+  );
   expect([isFalseAlarm(open, true), isFalseAlarm(open, false), isFalseAlarm(ended, true)]).toEqual([
     true,
     false,

@@ -2,13 +2,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { LoadReader } from '../../../../src/operations/monitoring/load/load-reader.js';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
-import { printableData } from '../../../../src/operations/monitoring/reading/member-text.js';
+import { printableData } from '../../../../src/client/reply-text.js';
 import { Survey } from '../../../../src/operations/monitoring/reading/survey.js';
 import { scrapeCommandInfo } from '../../../../src/operations/monitoring/web/command-metrics.js';
 import { Scrape } from '../../../../src/operations/monitoring/web/metrics.js';
 import { makeHarmful } from '../../../simulator/faults/harmful-commands.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../../src/apps/vedette/serve/member-target.js';
+import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
 import { askMembersLoad } from '../../../../src/apps/vedette/serve/members-load.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';

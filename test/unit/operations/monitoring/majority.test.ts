@@ -1,6 +1,6 @@
 /** What `vedette status` prints in each state of the table of failures (docs/reference/durability.md). */
 import { expect, test } from 'vitest';
-import { joinedSentences } from '../../../../src/operations/monitoring/format.js';
+import { joinedSentences } from '../../../../src/base/text/format.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { firstReports } from '../../../../src/apps/vedette/serve/first-reports.js';

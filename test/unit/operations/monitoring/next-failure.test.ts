@@ -5,7 +5,7 @@ import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
 import type { Answer, Reading, Readings } from '../../../../src/operations/monitoring/reading/reading.js';
 import { scrapeTopology } from '../../../../src/operations/monitoring/web/metrics.js';
-import { targetOfMembers } from '../../../../src/apps/vedette/serve/member-target.js';
+import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
 import { parseMemberName, shortName } from '../../../../src/member/model/member-list.js';
 import { Bench } from '../../../simulation/verdict/bench.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';

@@ -41,7 +41,7 @@ test.each([
   ['a typo for a', OTHER_LIST, 'restart c with --members a,b,c'],
   ['a typo for b', OTHER_LIST, 'restart c with --members a,b,c'],
   ['a short list', OTHER_LIST, 'restart c with --members a,b,c'],
-  ['a list of one', 'A member has the wrong member list', 'Restart it with --members a,b,c'],
+  ['a list of one', 'A member has the wrong member list', 'Restart it with --members a:6379,b:6379,c:6379'],
   ['a full disk', FULL_DISK, 'Free up space or repair the disk'],
   ['no link to b', 'The network between b and c is failing', 'Check the network'],
 ] as const)('%s at c and a dead master are two causes', async (fault, title, step) => {
@@ -58,6 +58,7 @@ test.each([
 
 test('each of two deaths has its own time', async () => {
   const world = formed();
+  world.advance(5000);
   world.kill('c');
   world.advance(60_000);
   after(world, () => world.kill('b'));

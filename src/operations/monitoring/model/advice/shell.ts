@@ -1,5 +1,5 @@
 /** Writes the steps for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
-import { partsOf } from '../../reading/member-text.js';
+import { partsOf } from '../../../../client/reply-text.js';
 import type { Readings } from '../../reading/reading.js';
 import { isVedette, type Peer, type Server } from '../topology.js';
 import {
@@ -147,7 +147,7 @@ export class Shell {
     value: string | number,
     step = this.change(server, 'CONFIG', 'SET', name, value),
   ): Step {
-    const text = `${server.address} refuses CONFIG, so set ${line([name, value])} with the name or the user that it allows.`;
+    const text = `${server.name} refuses CONFIG, so set ${line([name, value])} with the name or the user that it allows.`;
     return refusesConfig(server) ? inWords(text, step) : step;
   }
 

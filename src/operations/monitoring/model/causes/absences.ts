@@ -1,6 +1,6 @@
 /** The causes that are instances or members which are down. Those that have failed together, and in the same way, make one cause. Pure. */
-import { enumerated } from '../../format.js';
-import { partsOf } from '../../reading/member-text.js';
+import { enumerated } from '../../../../base/text/format.js';
+import { partsOf } from '../../../../client/reply-text.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, type Step } from '../advice/step.js';
 import { answers, type Fact } from '../facts/fact.js';
@@ -12,7 +12,10 @@ import { concernedBy, type Draft } from './draft.js';
 export interface Absence {
   readonly name: string;
   readonly addresses: readonly string[];
+  /** Null if nobody has seen it fail. */
   readonly sinceMs: number | null;
+  /** It has failed no later than this. */
+  readonly lastHeardMs: number | null;
   readonly reason: string;
   readonly evidence: readonly Fact[];
   /** Gets the names of all that have failed together with it. */
@@ -32,9 +35,10 @@ export function absentInstances(scene: Scene): Absence[] {
   return [...allServers(scene.topology), ...sentinels]
     .filter(({ isAlive }) => !isAlive)
     .map((member) => ({
-      name: member.address,
+      name: member.name,
       addresses: [member.address],
-      sinceMs: member.lastHeardMs,
+      sinceMs: member.lostMs,
+      lastHeardMs: member.lastHeardMs,
       reason: describeAbsence(member.problem),
       evidence: [answers(member)],
       steps: () => {
@@ -69,7 +73,7 @@ export function absenceCauses(
       severity: 'advice',
       title: `${enumerated(names)} ${names.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
       isAbsence: true,
-      sinceMs: alike[0].sinceMs,
+      sinceMs: commonTimeOf(alike),
       members: alike.flatMap(({ addresses }) => addresses),
       reason: alike[0].reason,
       evidence: alike.flatMap(({ evidence }) => evidence),
@@ -78,9 +82,17 @@ export function absenceCauses(
   });
 }
 
+/** Null unless the time is known to be right for each of them. */
+function commonTimeOf(alike: readonly Absence[]): number | null {
+  const [{ sinceMs: firstMs }] = alike;
+  const isCommon = alike.every(({ sinceMs }) => (sinceMs ?? Infinity) - (firstMs ?? 0) <= TOGETHER_MS);
+  return isCommon ? firstMs : null;
+}
+
 /** The earliest comes first. */
 function byEvent(absences: readonly Absence[], onHostMs: number): Absence[][] {
-  const timeOf = ({ sinceMs }: Absence): number => sinceMs ?? Number.MAX_SAFE_INTEGER;
+  const timeOf = ({ sinceMs, lastHeardMs }: Absence): number =>
+    sinceMs ?? lastHeardMs ?? Number.MAX_SAFE_INTEGER;
   const hostOf = ({ addresses }: Absence): string => partsOf(addresses[0]).host;
   const events: Absence[][] = [];
   for (const absence of absences.toSorted((a, b) => timeOf(a) - timeOf(b))) {

@@ -22,16 +22,16 @@ export function rootsIn(
 
 /**
  * The gravest first. Among equals data at stake come first, and a known cause comes before a symptom.
- * @param named replaces the addresses in a text
+ * @param nameOf the name of the instance or member at an address
  */
-export function causesOf(drafts: readonly Draft[], named = (text: string): string => text): Cause[] {
+export function causesOf(drafts: readonly Draft[], nameOf: (address: string) => string): Cause[] {
   const rankOf = ({ code, isAbsence, explains }: Draft): number =>
     code === 'data-differ' && explains ? -1 : isAbsence === true ? 0 : explains ? 1 : 2;
   return drafts
     .toSorted(
       (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || rankOf(a) - rankOf(b),
     )
-    .map((draft) => causeOf(draft, named));
+    .map((draft) => causeOf(draft, nameOf));
 }
 
 function folded(drafts: readonly Draft[]): Draft[] {
@@ -87,24 +87,24 @@ function isEffectLike(other: Draft, draft: Draft): boolean {
   return other.code === draft.code && other.severity !== 'advice';
 }
 
-function causeOf(draft: Draft, named: (text: string) => string): Cause {
+function causeOf(draft: Draft, nameOf: (address: string) => string): Cause {
   const { severity, codes, isAbsence = false, sinceMs = null, evidence = [], commands: steps } = draft;
   return {
     severity,
     codes,
-    title: named(draft.title),
+    title: draft.title,
     isAbsence,
     sinceMs,
-    members: [...new Set(draft.members.map(named))],
-    reason: named(draft.reason),
-    evidence: distinct(evidence.map((each) => ({ ...each, claim: named(each.claim) }))),
-    advice: [...new Set(steps.flatMap((step) => (step.kind === 'advice' ? [named(step.text)] : [])))],
+    members: [...new Set(draft.members.map(nameOf))],
+    reason: draft.reason,
+    evidence: distinct(evidence),
+    advice: [...new Set(steps.flatMap((step) => (step.kind === 'advice' ? [step.text] : [])))],
     commands: [...new Set(steps.flatMap((step) => (step.kind === 'command' ? [step.line] : [])))],
     actions: distinct(
       steps
         .flatMap(({ action }) => action ?? [])
         .map((action) =>
-          action.kind === 'command' ? action : { ...action, targets: action.targets.map(named) },
+          action.kind === 'command' ? action : { ...action, targets: action.targets.map(nameOf) },
         ),
     ),
   };

@@ -1,4 +1,4 @@
-/** A cause while it is made. Its texts still have the addresses of servers and sentinels. */
+/** A cause while it is made. Its lists of members and targets still have addresses. */
 import type { Observation } from '../findings/rule.js';
 import { SEVERITIES, type FindingCode } from '../status.js';
 

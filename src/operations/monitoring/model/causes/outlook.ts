@@ -1,9 +1,9 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
-import { counted, enumerated } from '../../format.js';
+import { counted, enumerated } from '../../../../base/text/format.js';
 import type { Scene } from '../findings/rule.js';
 import { hasLostData } from '../guards.js';
 import type { Cause, Health } from '../status.js';
-import { hasAddress, type Server } from '../topology.js';
+import { hasAddress, nameIn, type Server } from '../topology.js';
 import { takesClients } from '../writes.js';
 
 type Groups = Scene['groups'];
@@ -42,16 +42,16 @@ function outage(scene: Scene): string {
     )
   )
     return `Clients that ask the sentinels${where} are sent to a replica, and cannot write.`;
-  const successors = stopped.flatMap(({ master, replicas, limits, verdict, isOverdue }) => {
+  const successors = stopped.flatMap((group) => {
+    const { master, replicas, limits, verdict, isOverdue } = group;
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
       ? !master.isAlive &&
         replicas.every(({ isAlive, info }) => isAlive && !info.get('durable_awaited_copies'))
       : !master.isAlive || master.isSuspected;
     // The nodes do not mark one without an address as failed.
-    return isReplaced && !isOverdue && (hasAddress(master) || master.isSuspected)
-      ? (verdict.successor ?? [])
-      : [];
+    const isComing = isReplaced && !isOverdue && (hasAddress(master) || master.isSuspected);
+    return isComing && verdict.successor !== null ? nameIn(group, verdict.successor) : [];
   });
   const until =
     successors.length === stopped.length

@@ -1,5 +1,5 @@
 /** Diagnoses of instances that run, but cannot be reached at the address that the others know. */
-import { addressIn, listedReplicas, partsOf } from '../../reading/member-text.js';
+import { addressIn, listedReplicas, partsOf } from '../../../../client/reply-text.js';
 import { advice } from '../advice/step.js';
 import { answers, fact } from '../facts/fact.js';
 import { replicationLink, sentinelLink } from '../facts/links.js';
@@ -119,7 +119,7 @@ function* sharedAnnouncements(scene: Scene): Iterable<Observation> {
         title: 'A replica announces the address of another server',
         members: [address],
         reason: 'The sentinels cannot tell them apart, and may reconfigure the wrong one.',
-        evidence: [fact(`only one server has the address ${address}`, false, "the master's INFO")],
+        evidence: [fact(master, `only one server has the address ${address}`, false, "the master's INFO")],
         commands: [advice('Give each replica its own replica-announce-ip and replica-announce-port.')],
         explains: effectsAt([master], 'no-replica'),
       };

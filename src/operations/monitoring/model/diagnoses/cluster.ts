@@ -1,5 +1,5 @@
 /** Diagnoses of the cluster bus and of `nodes.conf`. */
-import { enumerated } from '../../format.js';
+import { enumerated } from '../../../../base/text/format.js';
 import { advice } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { busLink } from '../facts/links.js';
@@ -77,7 +77,9 @@ function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
       title: 'Nodes have the same id, as after a copy of nodes.conf',
       members: [...processes.values()],
       reason: 'The others take them for one node whose address changes, so clients can be sent to either.',
-      evidence: [fact(`only one process has the id ${node.id.slice(0, 8)}`, false, 'CLUSTER NODES and INFO')],
+      evidence: [
+        fact(node, `only one process has the id ${node.id.slice(0, 8)}`, false, 'CLUSTER NODES and INFO'),
+      ],
       commands: [
         advice(
           'Find out which one has the right data. Stop the other, and remove its nodes.conf before you add it again.',
@@ -106,7 +108,14 @@ function* lostNodeFiles(scene: Scene): Iterable<Observation> {
       title: 'A node has come back with a new id, as without its nodes.conf',
       members: [node.address],
       reason: `The others still wait for the id ${node.id}.`,
-      evidence: [fact(`the node ${node.id.slice(0, 8)} has an address`, false, 'CLUSTER NODES')],
+      evidence: [
+        fact(
+          nodesIn(scene).find(({ answer }) => answer !== null) ?? node,
+          `the node ${node.id.slice(0, 8)} has an address`,
+          false,
+          'CLUSTER NODES',
+        ),
+      ],
       commands: [
         advice(
           group !== undefined
@@ -131,7 +140,7 @@ function* loneNodes(scene: Scene): Iterable<Observation> {
       title: 'A node has not joined a cluster',
       members: [node.address],
       reason: 'It knows no other node and has no slots.',
-      evidence: [fact(`${node.address} knows other nodes`, false, 'CLUSTER NODES')],
+      evidence: [fact(node, `${node.address} knows other nodes`, false, 'CLUSTER NODES')],
       commands: [
         advice(
           'Create the cluster or add the node (docs/cluster.md has the steps). If that hangs, open the port of the cluster bus.',

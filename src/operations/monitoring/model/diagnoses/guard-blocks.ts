@@ -1,6 +1,6 @@
 /** The steps that a data-loss guard blocks, each with its reason and the command that overrides the guard. Pure. */
-import { enumerated } from '../../format.js';
-import { listedReplicas, partsOf } from '../../reading/member-text.js';
+import { enumerated } from '../../../../base/text/format.js';
+import { listedReplicas, partsOf } from '../../../../client/reply-text.js';
 import type { Shell } from '../advice/shell.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact, isMaster } from '../facts/fact.js';
@@ -29,7 +29,7 @@ function* blockedResyncs({ groups, shell }: Scene): Iterable<Observation> {
       const common = {
         code,
         members: [address],
-        evidence: [fact(`${address} refuses a full resynchronization`, true, 'INFO replication')],
+        evidence: [fact(replica, `${address} refuses a full resynchronization`, true, 'INFO replication')],
       } as const;
       const ofLink = effectsAt([replica], 'broken-replication');
       if (info.get('resync_blocked') === 'cannot-save') {
@@ -80,7 +80,7 @@ function* blockedPromotions({ groups, shell }: Scene): Iterable<Observation> {
         title: 'A replica is not promoted, because that would lose data',
         members: [replica.address],
         reason: `It cannot replace ${master.address}, because ${block.reason}.`,
-        evidence: [fact(`${replica.address} has the data of the master`, false, block.source)],
+        evidence: [fact(block.at, `${replica.address} has the data of the master`, false, block.source)],
         commands: [
           advice(`Bring ${master.address} back with its data if you can.`),
           ...shell.discard(warning, block.at, block.words),
@@ -136,7 +136,14 @@ function* serversAhead(scene: Scene): Iterable<Observation> {
         title: 'A server has data that the master has lost',
         members: [replica.address],
         reason: `The sentinels do not make it a replica, because ${hold.reason}.`,
-        evidence: [fact(`${master.address} has the data of ${replica.address}`, false, 'SENTINEL REPLICAS')],
+        evidence: [
+          fact(
+            hold.sentinel,
+            `${master.address} has the data of ${replica.address}`,
+            false,
+            'SENTINEL REPLICAS',
+          ),
+        ],
         commands: joinSteps('Copy the keys that you need to the master.', replica, master, scene.shell),
         explains: effectsAt([replica], 'disagreement'),
       };
@@ -169,7 +176,9 @@ function* strangers(scene: Scene): Iterable<Observation> {
         severity: 'advice',
         members: [address],
         reason: `The sentinels of ${name} neither reconfigure nor promote it, because ${reason}.${exception}`,
-        evidence: [fact(`${address} is a replica of ${name}`, kind === 'unknown' ? null : false, reason)],
+        evidence: [
+          fact(server, `${address} is a replica of ${name}`, kind === 'unknown' ? null : false, reason),
+        ],
       } as const;
       const forget = listing
         .filter(({ sentinel }) => isVedette(sentinel))

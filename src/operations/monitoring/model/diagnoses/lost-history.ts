@@ -1,6 +1,6 @@
 /** Replicas without a link that have data which their master lacks. Whatever restores that link replaces their data. Pure. */
-import { counted, enumerated } from '../../format.js';
-import { numberIn } from '../../reading/member-text.js';
+import { counted, enumerated } from '../../../../base/text/format.js';
+import { numberIn } from '../../../../client/reply-text.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { addressesOf, serversOf, type Observation, type Scene } from '../findings/rule.js';
@@ -28,7 +28,7 @@ export function* lostHistories({ groups }: Scene): Iterable<Observation> {
       members: [master.address],
       reason: `${enumerated(sizes)}. A replica that reconnects ${holders.every(isGuarded) ? 'may replace' : 'replaces'} its data with the master's.`,
       evidence: holders.map(({ address }) =>
-        fact(`${master.address} continues the history of ${address}`, false, 'INFO replication'),
+        fact(master, `${master.address} continues the history of ${address}`, false, 'INFO replication'),
       ),
       commands: [
         advice(

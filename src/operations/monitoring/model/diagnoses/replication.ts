@@ -1,6 +1,6 @@
 /** Diagnoses of the settings with which a replica reaches its master. */
-import { enumerated } from '../../format.js';
-import { addressIn, listedReplicas, numberIn } from '../../reading/member-text.js';
+import { enumerated } from '../../../../base/text/format.js';
+import { addressIn, listedReplicas, numberIn } from '../../../../client/reply-text.js';
 import { PASSWORD } from '../advice/shell.js';
 import { advice, inWords } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
@@ -44,7 +44,9 @@ function* differentPasswords({ groups, shell }: Scene): Iterable<Observation> {
         title: "A replica's requirepass differs from the master's",
         members: [replica.address],
         reason: 'After a failover to it, clients and replicas would need another login than now.',
-        evidence: [fact(`${replica.address} has the requirepass of ${master.address}`, false, 'CONFIG GET')],
+        evidence: [
+          fact(replica, `${replica.address} has the requirepass of ${master.address}`, false, 'CONFIG GET'),
+        ],
         commands: [equalPassword(replica, master, shell)],
         setting: 'requirepass',
       };
@@ -120,7 +122,7 @@ function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {
       title: "The replicas' ACL user lacks +psync or +replconf",
       members: [master.address],
       reason: `The master denies the replication commands of the user ${user}.`,
-      evidence: [fact(`${master.address} lets ${user} replicate`, false, 'ACL LOG')],
+      evidence: [fact(master, `${master.address} lets ${user} replicate`, false, 'ACL LOG')],
       commands: [
         advice('Grant them, also in the ACL file or the configuration of each server:'),
         shell.change(master, 'ACL', 'SETUSER', user, '+ping', '+psync', '+replconf'),
@@ -154,7 +156,7 @@ function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
           ? 'A master keeps refusing a replica, as with a wrong masterauth or masteruser'
           : 'A master keeps refusing a replica that has no masterauth',
         reason: 'The master does not list a replica before its login, so its address is unknown.',
-        evidence: [fact(`${master.address} accepts all its replicas`, false, 'INFO commandstats')],
+        evidence: [fact(master, `${master.address} accepts all its replicas`, false, 'INFO commandstats')],
         commands: [
           advice('Check masterauth and masteruser at the replicas whose log shows NOAUTH or WRONGPASS.'),
         ],
@@ -165,7 +167,7 @@ function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
         ...common,
         title: 'A master keeps refusing a login, as with a wrong masterauth',
         reason: `The logins come from ${hosts}. Whether that is a replica or an application is unknown.`,
-        evidence: [fact(`${master.address} accepts the logins from ${hosts}`, false, 'ACL LOG')],
+        evidence: [fact(master, `${master.address} accepts the logins from ${hosts}`, false, 'ACL LOG')],
         commands: [advice('If a replica runs there, check its masterauth and masteruser.')],
       };
     }
@@ -193,7 +195,7 @@ function* plainReplication({ groups, shell }: Scene): Iterable<Observation> {
         title: 'A server lacks "tls-replication yes"',
         members: [server.address],
         reason: 'It cannot replicate from the TLS port of another server.',
-        evidence: [fact(`${server.address} replicates with TLS`, false, 'CONFIG GET')],
+        evidence: [fact(server, `${server.address} replicates with TLS`, false, 'CONFIG GET')],
         commands: [shell.set(server, 'tls-replication', 'yes')],
         explains: effectsAt([server], 'broken-replication'),
       };
@@ -215,7 +217,7 @@ function* chainedReplicas({ groups }: Scene): Iterable<Observation> {
         title: 'A replica follows another replica, so the sentinels do not know it',
         members: chained,
         reason: `It replicates from ${replica.address}, and is never promoted.`,
-        evidence: [fact(`${replica.address} has replicas of its own`, true, 'its INFO')],
+        evidence: [fact(replica, `${replica.address} has replicas of its own`, true, 'its INFO')],
         commands: [advice(`If it should take part in failovers, let it follow ${master.address}.`)],
       };
     }

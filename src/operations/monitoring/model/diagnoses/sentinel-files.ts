@@ -1,7 +1,7 @@
 /** Diagnoses of the lines `sentinel monitor` and `sentinel myid`. */
 import { leadsToOwnMachine } from '../../../../base/platform/numeric-address.js';
-import { counted, enumerated } from '../../format.js';
-import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
+import { counted, enumerated } from '../../../../base/text/format.js';
+import { addressIn, numberIn, partsOf } from '../../../../client/reply-text.js';
 import { advice, line } from '../advice/step.js';
 import { answers, fact, isMaster } from '../facts/fact.js';
 import {
@@ -66,7 +66,7 @@ function* loopbackMasters(scene: Scene): Iterable<Observation> {
         title: 'A sentinel knows the master by a loopback address',
         members: [sentinel.address],
         reason: `It sends clients to ${view.master}, which ${isReplica ? 'is a replica on its own machine' : 'other machines cannot use'}, and it does not vote with sentinels that know ${name} by another address.`,
-        evidence: [fact(`${sentinel.address} monitors ${view.master}`, true, 'SENTINEL MASTERS')],
+        evidence: [fact(sentinel, `${sentinel.address} monitors ${view.master}`, true, 'SENTINEL MASTERS')],
         commands: [advice(correction(name, address))],
         explains: [
           ...effectsOfSentinels([sentinel], group),
@@ -187,7 +187,7 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
         ...common,
         title: 'The sentinels monitor a node of a cluster',
         reason: 'A cluster does its own failovers, and its nodes reject the commands of sentinels.',
-        evidence: [fact(`${master.address} is a cluster node`, true, 'its INFO')],
+        evidence: [fact(master, `${master.address} is a cluster node`, true, 'its INFO')],
         commands: [advice(`Remove ${name} from the sentinels, and check the cluster with --cluster.`)],
         explains: effects,
       };
@@ -243,7 +243,7 @@ function* copiedFiles(scene: Scene): Iterable<Observation> {
       title: 'Sentinels have the same id, as after a copy of sentinel.conf',
       members: [address],
       reason: `${holdersText} have the same "sentinel myid", so they count as one voter.`,
-      evidence: [fact(`several processes have the id of ${address}`, true, source)],
+      evidence: [fact(sentinel, `several processes have the id of ${address}`, true, source)],
       commands: [
         advice(
           'Stop all but one of them, remove the lines "sentinel myid" and "sentinel known-sentinel" from their files, and start them again.',
@@ -287,7 +287,9 @@ function* splitSentinels(scene: Scene): Iterable<Observation> {
         rivals.length > 1
           ? `They call it ${enumerated(rivals.map(({ name }) => name))}, and those with different names do not vote together.`
           : `The sentinels of ${group.name} do not know ${counted(strangers.length, 'sentinel')} on ${hosts}, so they do not vote together.`,
-      evidence: [fact('the sentinels at the master all know each other', false, "the master's CLIENT LIST")],
+      evidence: [
+        fact(master, 'the sentinels at the master all know each other', false, "the master's CLIENT LIST"),
+      ],
       commands: [advice('Give all sentinels the same name and address in "sentinel monitor".')],
       explains: effectsAt([master], 'no-quorum', 'even-voters', 'one-host', 'shared-host'),
     };

@@ -1,5 +1,5 @@
 /** Diagnoses of the passwords and permissions that sentinels need. */
-import { enumerated } from '../../format.js';
+import { enumerated } from '../../../../base/text/format.js';
 import type { Rejection } from '../../reading/reading.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, inWords, type Step } from '../advice/step.js';
@@ -114,7 +114,7 @@ function* missingPermissions(scene: Scene): Iterable<Observation> {
         members: [server.address],
         reason: `Sentinels need that to monitor a server and to find each other, and the user ${user} is denied it.`,
         evidence: objects.map((object) =>
-          fact(`${server.address} lets ${user} use ${object}`, false, 'ACL LOG'),
+          fact(server, `${server.address} lets ${user} use ${object}`, false, 'ACL LOG'),
         ),
         commands: [
           advice('Grant it, also in the ACL file or the configuration:'),
@@ -178,7 +178,7 @@ function* unverifiedPeers(scene: Scene): Iterable<Observation> {
         'A hello message names each of these addresses, so it counts towards the majority. ' +
         'The sentinel there has another password, cannot be reached, or does not exist.',
       evidence: reports.map(({ sentinel, address }) =>
-        fact(`${sentinel.address} has verified ${address}`, false, 'SENTINEL MASTER'),
+        fact(sentinel, `${sentinel.address} has verified ${address}`, false, 'SENTINEL MASTER'),
       ),
       commands: [
         advice(
@@ -206,7 +206,7 @@ function* refusedVoteRequests(scene: Scene): Iterable<Observation> {
         title: 'The ACL of the sentinel-user does not allow requests for votes',
         members: [sentinel.address],
         reason: `The user ${user} may not run SENTINEL IS-MASTER-DOWN-BY-ADDR.`,
-        evidence: [fact(`${sentinel.address} lets ${user} ask for its vote`, false, 'ACL DRYRUN')],
+        evidence: [fact(sentinel, `${sentinel.address} lets ${user} ask for its vote`, false, 'ACL DRYRUN')],
         commands: [
           advice('Grant it, also in the ACL file or the configuration:'),
           scene.shell.change(sentinel, 'ACL', 'SETUSER', user, '+sentinel'),

@@ -8,34 +8,52 @@ export interface Fact {
   readonly value: boolean | null;
   /** Where the value comes from, or why it is unknown. */
   readonly source: string;
+  /** The wall-clock time at which the source was asked; null if it has not been. */
+  readonly observedMs: number | null;
 }
 
-export function fact(claim: string, value: boolean | null, source: string): Fact {
-  return { claim, value, source };
+/** @param witness the instance whose answer, or lack of one, shows it */
+export function fact(
+  witness: Pick<Peer, 'observedMs'>,
+  claim: string,
+  value: boolean | null,
+  source: string,
+): Fact {
+  return { claim, value, source, observedMs: witness.observedMs };
 }
 
 /** Whether an instance replies to this program at its announced address. */
-export function answers({ address, problem, answer }: Pick<Peer, 'address' | 'problem' | 'answer'>): Fact {
-  const claim = `${address} answers this command`;
-  if (problem !== null) return fact(claim, false, problem.text);
-  return answer === null ? fact(claim, null, 'it was not asked') : fact(claim, true, 'INFO');
+export function answers(peer: Peer): Fact {
+  const { name, problem, answer } = peer;
+  const claim = `${name} answers this command`;
+  if (problem !== null) return fact(peer, claim, false, problem.text);
+  return answer === null ? fact(peer, claim, null, 'it was not asked') : fact(peer, claim, true, 'INFO');
 }
 
-export function isMaster({ address, answer }: Pick<Peer, 'address' | 'answer'>): Fact {
-  const claim = `${address} is a master`;
+export function isMaster(peer: Peer): Fact {
+  const { name, answer } = peer;
+  const claim = `${name} is a master`;
   const role = answer?.info.get('role');
-  return role === undefined ? fact(claim, null, 'no answer') : fact(claim, role === 'master', 'its INFO');
+  return role === undefined
+    ? fact(peer, claim, null, 'no answer')
+    : fact(peer, claim, role === 'master', 'its INFO');
 }
 
 /** A refused login and a missing reply say nothing about the writes of other clients. */
-export function acceptsWrites({ address, answer, problem, isAlive }: Peer): Fact {
-  const claim = `${address} accepts writes`;
+export function acceptsWrites(peer: Peer): Fact {
+  const { name, answer, problem, isAlive } = peer;
+  const claim = `${name} accepts writes`;
   if (answer === null) {
     const isGone = !isAlive && problem?.isDropped !== true && problem?.isUnresolved !== true;
-    return fact(claim, isGone ? false : null, problem?.text ?? 'no answer');
+    return fact(peer, claim, isGone ? false : null, problem?.text ?? 'no answer');
   }
-  if (answer.info.get('role') !== 'master') return fact(claim, false, 'its INFO shows a replica');
-  if (answer.write === null) return fact(claim, null, 'no trial write was possible');
+  if (answer.info.get('role') !== 'master') return fact(peer, claim, false, 'its INFO shows a replica');
+  if (answer.write === null) return fact(peer, claim, null, 'no trial write was possible');
   const { code } = answer.write;
-  return fact(claim, code === 'QUEUED', code === 'QUEUED' ? 'a trial write' : `${code} at a trial write`);
+  return fact(
+    peer,
+    claim,
+    code === 'QUEUED',
+    code === 'QUEUED' ? 'a trial write' : `${code} at a trial write`,
+  );
 }

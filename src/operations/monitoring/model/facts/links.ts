@@ -1,5 +1,5 @@
 /** Facts about the connections between instances. Pure. */
-import { listedReplicas, numberIn, type Fields } from '../../reading/member-text.js';
+import { listedReplicas, numberIn, type Fields } from '../../../../client/reply-text.js';
 import { isSuspected } from '../../reading/questions.js';
 import { fieldsFor, isPingRefused, isReached, OVERDUE_PING_MS, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
@@ -10,15 +10,15 @@ const DEAD_LINK_SECONDS = 3;
 
 /** Whether a sentinel gets replies from a server or another sentinel. An error is a reply. */
 export function sentinelLink(sentinel: Peer, name: string, other: Peer): Fact {
-  const claim = `${sentinel.address} reaches ${other.address}`;
+  const claim = `${sentinel.name} reaches ${other.name}`;
   const view = viewOf(sentinel, name);
   const fields = view && fieldsFor(view, other.address);
-  if (fields === undefined) return fact(claim, null, 'the sentinel does not know it');
+  if (fields === undefined) return fact(sentinel, claim, null, 'the sentinel does not know it');
   if (isReached(fields) || isPingRefused(fields))
-    return fact(claim, true, 'the sentinel gets replies to PING');
+    return fact(sentinel, claim, true, 'the sentinel gets replies to PING');
   return isSilent(fields)
-    ? fact(claim, false, 'the sentinel gets no reply to PING')
-    : fact(claim, null, 'the connection has just changed');
+    ? fact(sentinel, claim, false, 'the sentinel gets no reply to PING')
+    : fact(sentinel, claim, null, 'the connection has just changed');
 }
 
 function isSilent(fields: Fields): boolean {
@@ -28,25 +28,25 @@ function isSilent(fields: Fields): boolean {
 
 /** Whether a node gets replies on the cluster bus of another one. */
 export function busLink(node: Peer, other: Peer): Fact {
-  const claim = `${node.address} reaches the cluster bus of ${other.address}`;
+  const claim = `${node.name} reaches the cluster bus of ${other.name}`;
   const view = node.answer?.cluster;
   const line = view?.nodes.get(other.id);
-  if (!view || line === undefined) return fact(claim, null, 'it does not list that node');
+  if (!view || line === undefined) return fact(node, claim, null, 'it does not list that node');
   if (isSuspected(line) || (view.unansweredMs.get(other.id) ?? 0) > OVERDUE_PING_MS)
-    return fact(claim, false, 'CLUSTER NODES');
-  return fact(claim, line.isConnected ? true : null, 'CLUSTER NODES');
+    return fact(node, claim, false, 'CLUSTER NODES');
+  return fact(node, claim, line.isConnected ? true : null, 'CLUSTER NODES');
 }
 
 /** Whether a master has a working replica that announces this address. */
-export function replicationLink(master: Server, { address, problem }: Peer): Fact {
-  const claim = `${master.address} has a working replica that announces ${address}`;
+export function replicationLink(master: Server, { address, name, problem }: Peer): Fact {
+  const claim = `${master.name} has ${name} as a working replica`;
   const { answer } = master;
   if (answer === null || answer.atMs < (problem?.sinceMs ?? 0))
-    return fact(claim, null, 'the master has not answered since');
+    return fact(master, claim, null, 'the master has not answered since');
   const line = listedReplicas(answer.info).get(address);
   // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
   const silentSeconds =
     problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
   const isHeard = line?.get('state') === 'online' && (numberIn(line, 'lag') ?? Infinity) + 1 < silentSeconds;
-  return fact(claim, isHeard, "the master's INFO");
+  return fact(master, claim, isHeard, "the master's INFO");
 }

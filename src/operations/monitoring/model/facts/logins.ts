@@ -1,5 +1,5 @@
 /** Facts about the logins between instances. Pure. */
-import { addressIn } from '../../reading/member-text.js';
+import { addressIn } from '../../../../client/reply-text.js';
 import { fieldsFor, isPingRefused, isReached, unverifiedSentinels, viewOf } from '../sentinel-views.js';
 import { settingOf, type Group, type Peer, type Server } from '../topology.js';
 import { refusesPing } from '../writes.js';
@@ -10,31 +10,32 @@ const MAX_ELECTION_MS = 30_000;
 
 /** Whether a server accepts the `masteruser` and `masterauth` of a replica. */
 export function replicaLogin(replica: Server, master: Server): Fact {
-  const claim = `${master.address} accepts the masterauth of ${replica.address}`;
+  const claim = `${master.name} accepts the masterauth of ${replica.name}`;
   const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
   const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
-  if (user === null || password === null) return fact(claim, null, 'the settings cannot be read');
+  if (user === null || password === null) return fact(master, claim, null, 'the settings cannot be read');
   if (!rights?.users || !own) {
     const required = ['', 'default'].includes(user) ? settingOf(master, 'requirepass') : null;
     return required
-      ? fact(claim, required === password, 'CONFIG GET at both')
-      : fact(claim, null, 'the users cannot be read');
+      ? fact(master, claim, required === password, 'CONFIG GET at both')
+      : fact(master, claim, null, 'the users cannot be read');
   }
   const known = rights.users.get(user || 'default');
   const isAccepted =
     known !== undefined && (!known.needsPassword || known.passwordHashes.includes(own.masterauthHash));
-  return fact(claim, isAccepted, 'ACL LIST and CONFIG GET');
+  return fact(master, claim, isAccepted, 'ACL LIST and CONFIG GET');
 }
 
 export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group, server: Server): Fact {
-  const claim = `${server.address} accepts the login of ${sentinel.address}`;
+  const claim = `${server.name} accepts the login of ${sentinel.name}`;
   const checks = sentinel.answer?.checks.own.get(name) ?? [];
   const refusedReplicas = checks.filter(({ code }) => code === 'login-refused').map((check) => check.name);
-  if (refusedReplicas.includes(server.address)) return fact(claim, false, 'SENTINEL CKFAILOVER');
+  if (refusedReplicas.includes(server.address)) return fact(sentinel, claim, false, 'SENTINEL CKFAILOVER');
   const view = viewOf(sentinel, name);
   const fields = view && fieldsFor(view, server.address);
-  if (view === undefined || fields === undefined) return fact(claim, null, 'the sentinel does not know it');
-  if (isReached(fields)) return fact(claim, true, 'the sentinel gets replies to PING');
+  if (view === undefined || fields === undefined)
+    return fact(sentinel, claim, null, 'the sentinel does not know it');
+  if (isReached(fields)) return fact(sentinel, claim, true, 'the sentinel gets replies to PING');
   const isRefusedElsewhere =
     refusedReplicas.length > 0 ||
     view.replicas.some(
@@ -44,19 +45,19 @@ export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group,
   const mayHaveLackedReplicas = server === master && master.info.has('durable_state') && !isRefusedElsewhere;
   const hasOtherReason = refusesPing(server) || (server.answer === null && server.problem?.kind !== 'denied');
   return isPingRefused(fields, mayHaveLackedReplicas ? MAX_ELECTION_MS : undefined) && !hasOtherReason
-    ? fact(claim, false, 'the sentinel gets only errors for PING')
-    : fact(claim, null, 'the sentinel gets no reply that shows it');
+    ? fact(sentinel, claim, false, 'the sentinel gets only errors for PING')
+    : fact(sentinel, claim, null, 'the sentinel gets no reply that shows it');
 }
 
 export function peerLogin(sentinel: Peer, name: string, other: Peer): Fact {
-  const claim = `${other.address} accepts the login of ${sentinel.address}`;
+  const claim = `${other.name} accepts the login of ${sentinel.name}`;
   const view = viewOf(sentinel, name);
   if (view !== undefined && unverifiedSentinels(view).includes(other.address))
-    return fact(claim, false, "it has not proved that it has the sentinel's password");
+    return fact(sentinel, claim, false, "it has not proved that it has the sentinel's password");
   const fields = view?.sentinels.find((each) => each.get('runid') === other.id);
-  if (fields === undefined) return fact(claim, null, 'they do not know each other');
-  if (isPingRefused(fields)) return fact(claim, false, 'the sentinel gets only errors for PING');
+  if (fields === undefined) return fact(sentinel, claim, null, 'they do not know each other');
+  if (isPingRefused(fields)) return fact(sentinel, claim, false, 'the sentinel gets only errors for PING');
   return isReached(fields)
-    ? fact(claim, true, 'the sentinel gets replies to PING')
-    : fact(claim, null, 'the sentinel gets no reply');
+    ? fact(sentinel, claim, true, 'the sentinel gets replies to PING')
+    : fact(sentinel, claim, null, 'the sentinel gets no reply');
 }

@@ -1,5 +1,5 @@
 /** Findings about TLS files that work now, and will fail later. */
-import { formatDuration } from '../../format.js';
+import { formatDuration } from '../../../../base/text/format.js';
 import { certificateEnds } from '../certificates.js';
 import { allServers, type Observation, type Rule, type Scene } from './rule.js';
 import { advice } from '../advice/step.js';

@@ -1,5 +1,5 @@
 /** Findings about members that their clients keep busy or full. */
-import { numberIn } from '../../reading/member-text.js';
+import { numberIn } from '../../../../client/reply-text.js';
 import { MORE, type Shell } from '../advice/shell.js';
 import { advice, type Step } from '../advice/step.js';
 import type { Peer, Server } from '../topology.js';

@@ -1,5 +1,5 @@
 /** Reports servers whose clocks differ. */
-import { numberIn } from '../../reading/member-text.js';
+import { numberIn } from '../../../../client/reply-text.js';
 import { allServers, type Rule } from './rule.js';
 
 /** Expiry times are usually given in seconds. */

@@ -7,7 +7,7 @@ import { advice, inWords, type Step } from '../advice/step.js';
 import { setAuthPass } from '../diagnoses/sentinel-logins.js';
 import { answers, fact } from '../facts/fact.js';
 import { isVedette, type Group, type Peer } from '../topology.js';
-import { capitalized } from '../../format.js';
+import { capitalized } from '../../../../base/text/format.js';
 import {
   addressesOf,
   allServers,
@@ -132,7 +132,8 @@ function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observatio
           reason: `${capitalized(check.reason)}. ${condition} can neither be promoted nor follow a new master.`,
           evidence: [
             fact(
-              `${replica.address} accepts a promotion by ${sentinel.address}`,
+              sentinel,
+              `${replica.name} accepts a promotion by ${sentinel.name}`,
               isUncertain ? null : false,
               check.reason,
             ),

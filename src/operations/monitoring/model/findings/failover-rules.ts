@@ -1,5 +1,5 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
-import { capitalized, listed } from '../../format.js';
+import { capitalized, listed } from '../../../../base/text/format.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, inWords, type Step } from '../advice/step.js';

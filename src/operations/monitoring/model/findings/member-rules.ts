@@ -1,5 +1,5 @@
 /** Findings about single instances: down, not reachable, of another opinion. */
-import { addressIn, partsOf } from '../../reading/member-text.js';
+import { addressIn, partsOf } from '../../../../client/reply-text.js';
 import type { Problem } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
@@ -221,7 +221,7 @@ function followSteps(replica: Server, master: Server, shell: Shell): Step[] {
   if (master.answer?.info.get('role') !== 'master') return [];
   const { host, port } = partsOf(master.address);
   if (keyCount(replica.info, 'keys') === 0) return [shell.change(replica, 'REPLICAOF', host, port)];
-  const warning = `If the data of ${master.address} are the right ones, let ${replica.address} follow it. That loses every key that only the latter has:`;
+  const warning = `If the data of ${master.name} are the right ones, let ${replica.name} follow it. That loses every key that only the latter has:`;
   return shell.discard(warning, replica, 'REPLICAOF', host, port);
 }
 

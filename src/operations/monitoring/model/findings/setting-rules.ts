@@ -1,6 +1,6 @@
 /** Findings about settings: those that differ between members, and those that make a failure worse. */
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { formatBytes, formatDuration } from '../../format.js';
+import { formatBytes, formatDuration } from '../../../../base/text/format.js';
 import { advice, inWords, type Step } from '../advice/step.js';
 import { failsOverOnRefusal, isGuarded } from '../guards.js';
 import { viewOf } from '../sentinel-views.js';

@@ -1,6 +1,6 @@
 /** Warns of a disk that has no room for the next rewrite of the AOF, or for a copy of the master's data. */
-import { formatBytes } from '../../format.js';
-import { numberIn, type Fields } from '../../reading/member-text.js';
+import { formatBytes } from '../../../../base/text/format.js';
+import { numberIn, type Fields } from '../../../../client/reply-text.js';
 import { serversOf, type Rule } from './rule.js';
 import { advice } from '../advice/step.js';
 

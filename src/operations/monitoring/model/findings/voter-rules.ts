@@ -1,7 +1,7 @@
 /** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { counted, enumerated } from '../../format.js';
-import { numberIn, partsOf } from '../../reading/member-text.js';
+import { counted, enumerated } from '../../../../base/text/format.js';
+import { numberIn, partsOf } from '../../../../client/reply-text.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, inWords, type Step } from '../advice/step.js';
 import { mayMissOthers } from '../diagnoses/sentinel-files.js';
@@ -80,7 +80,7 @@ function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence 
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
     // Only the operator knows its auth-pass and its timeouts.
     return inWords(
-      `If ${voter.address} should vote, let it monitor ${name} with the settings of the others.`,
+      `If ${voter.name} should vote, let it monitor ${name} with the settings of the others.`,
       shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum),
     );
   };
@@ -90,9 +90,7 @@ function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence 
   return {
     absent,
     causes:
-      absent.length === 0
-        ? ''
-        : `${enumerated(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
+      absent.length === 0 ? '' : `${enumerated(absent.map((voter) => `${voter.name} ${whyAbsent(voter)}`))}.`,
     commands: [
       ...absent.map(fix),
       ...demanding.flatMap((voter) =>
@@ -113,7 +111,7 @@ function absentMasters({ voters }: Group, scene: Scene): Absence {
       'Only masters with slots vote, and a dead master does not.',
       ...(absent.length === 0
         ? []
-        : [`${enumerated(absent.map((voter) => `${voter.address} ${whyNodeIsAbsent(voter)}`))}.`]),
+        : [`${enumerated(absent.map((voter) => `${voter.name} ${whyNodeIsAbsent(voter)}`))}.`]),
     ].join(' '),
     commands: absent.map((voter) =>
       voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : startOf(voter, scene),

@@ -1,0 +1,18 @@
+/** When an instance has stopped answering. A voter counts from its own start if it has never heard the instance, which proves nothing. Pure. */
+import { maxOf } from '../../../base/platform/arrays.js';
+import { numberIn } from '../../../client/reply-text.js';
+import type { Answer, Reading } from '../reading/reading.js';
+
+/** INFO rounds the uptime to seconds, and is not asked at the same moment as the view. */
+const START_MS = 2000;
+
+/** Whether a time on the monotonic clock is after the start of the process that has answered. */
+export function isAfterStart({ info, atMs }: Answer, timeMs: number): boolean {
+  return timeMs > atMs - 1000 * (numberIn(info, 'uptime_in_seconds') ?? 0) + START_MS;
+}
+
+/** @param contactsMs the wall-clock times at which voters have really heard the instance */
+export function lostMsOf(reading: Reading | undefined, contactsMs: readonly number[]): number | null {
+  const timesMs = [...contactsMs, reading?.lostMs ?? []].flat();
+  return timesMs.length === 0 ? null : Math.round(maxOf(timesMs));
+}

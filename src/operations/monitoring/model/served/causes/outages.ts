@@ -1,0 +1,251 @@
+/** Joins the reason why the servers of a group wait to the causes that are seen from outside, and adds the operator's step. Pure. */
+import { shardName } from '../../../../../member/model/layout.js';
+import type { MemberName } from '../../../../../member/model/member-list.js';
+import { reasonIn, wordsOf, type Loss, type Note } from '../../../../../member/model/note-kinds.js';
+import { enumerated, joinedSentences } from '../../../../../base/text/format.js';
+import { advice, processStep, type Step } from '../../advice/step.js';
+import { absorbing, type Draft } from '../../causes/draft.js';
+import { serversOf } from '../../findings/rule.js';
+import { OUTDATED_ADVICE, outdatedTitle } from '../../../../../member/model/only-copy.js';
+import type { FindingCode } from '../../status.js';
+import { shown } from '../command-words.js';
+import type { GroupScene } from '../members.js';
+import { remark } from '../notes.js';
+import type { GroupServer } from '../reported-group.js';
+import { refusalOf, REPLACE } from './absences.js';
+
+/** The findings that follow from the outage of a group. */
+export const OF_OUTAGE: readonly FindingCode[] = [
+  ...(['no-answer', 'master-down', 'no-successor', 'no-quorum', 'unchecked'] as const),
+  ...(['broken-replication', 'disagreement', 'member-down'] as const),
+];
+/** The same, and the findings about the nodes and slots of a shard that has lost its data. */
+const OF_LOSS: readonly FindingCode[] = [...OF_OUTAGE, 'no-replica', 'uncovered-slots', 'open-slot'];
+
+const LOST_MASTERS = 'Too many masters are lost';
+
+/** A member's note that its group or shard waits, because it lacks too many copies. */
+interface LossNote {
+  readonly author: GroupServer;
+  readonly note: Note;
+  readonly loss: Loss;
+}
+
+type Shard = GroupScene['groups'][number];
+
+export function lossesIn({ group }: GroupScene): LossNote[] {
+  // A member with another list counts the wrong copies. With `--shards` the layout names them.
+  const authors = group.servers.filter(
+    ({ report, shard }) => shard !== undefined || !group.outliers.includes(report!),
+  );
+  return authors.flatMap((author) =>
+    author.notes.flatMap((note) => (note.loss === undefined ? [] : { author, note, loss: note.loss })),
+  );
+}
+
+export function withLostCopies(causes: readonly Draft[], scene: GroupScene): Draft[] {
+  const { members, group } = scene;
+  let drafts = [...causes];
+  const told = new Set<string>();
+  // An empty member does not know which masters are missing, so the word of a member with data comes first.
+  const rankOf = ({ loss }: LossNote): number => Number(loss.lacksMasters === true);
+  for (const lossNote of lossesIn(scene).toSorted((a, b) => rankOf(b) - rankOf(a))) {
+    const { author, loss } = lossNote;
+    // The members of a shard say nearly the same.
+    if (told.has(author.name)) continue;
+    const shard = shardOf(author.name, scene);
+    const nameOf = (name: MemberName): string => group.nameOf(name, author.shard);
+    const silent = loss.silent.map(nameOf);
+    // The others may still know a member that has left. The servers do not wait for it.
+    const voters = members.all.filter(({ name, state }) => state !== 'unlisted' || silent.includes(name));
+    const peers = group.list.isCluster
+      ? [
+          ...[author.member, loss.best ?? [], loss.empty, loss.newcomers, loss.silent].flat().map(nameOf),
+          ...members.all.flatMap((each) =>
+            each.shard !== undefined && each.shard === author.shard ? each.name : [],
+          ),
+          ...(shard === undefined ? [] : serversOf(shard)).map(({ address }) => members.nameOf(address)),
+        ]
+      : voters.map(({ name }) => name);
+    for (const name of peers) told.add(name);
+    drafts = withLoss(drafts, { ...lossNote, peers, shard, nameOf }, scene);
+  }
+  return drafts;
+}
+
+/** Adds each reason that needs no step of its own to the first cause of that outage. */
+export function withReasons(causes: readonly Draft[], scene: GroupScene): Draft[] {
+  const losses = lossesIn(scene);
+  let drafts = [...causes];
+  for (const shard of scene.groups.filter(({ verdict }) => verdict.outage !== null)) {
+    const isOwn = (name: string): boolean => shardOf(name, scene) === shard;
+    const outage = scene.group.servers
+      .flatMap(({ name, notes }) => (isOwn(name) ? notes : []))
+      .find(({ kind }) => kind === 'outage');
+    if (outage === undefined || losses.some(({ author }) => isOwn(author.name))) continue;
+    const own = drafts.filter(
+      ({ severity, members }) =>
+        severity === 'down' && members.some((each) => isOwn(scene.members.nameOf(each))),
+    );
+    drafts = drafts.map((cause) => {
+      if (!own.includes(cause)) return cause;
+      const reason =
+        cause === own[0]
+          ? joinedSentences([
+              cause.reason,
+              inShard(outage.text, shard.isNamedShard === true ? shard.name : undefined),
+            ])
+          : cause.reason;
+      return { ...withoutReplacement(cause), reason };
+    });
+  }
+  return drafts;
+}
+
+/** A member says the same of a shard as of a whole group. */
+function inShard(text: string, shard: string | undefined): string {
+  return shown(text).replace('The group waits', `${shard ?? 'The group'} waits`);
+}
+
+function shardOf(name: string, { groups, group, members }: GroupScene): Shard | undefined {
+  const named = members.all.find((each) => each.name === name)?.shard;
+  return groups.find(
+    (each) =>
+      !group.list.isCluster ||
+      (named !== undefined && each.name === shardName(named)) ||
+      serversOf(each).some(({ address }) => members.nameOf(address) === name),
+  );
+}
+
+/** A group that takes no writes cannot replace a member in the usual way. */
+function withoutReplacement(cause: Draft, steps: readonly Step[] = []): Draft {
+  return { ...cause, commands: [...cause.commands.filter((step) => step !== REPLACE), ...steps] };
+}
+
+interface ShardLoss extends LossNote {
+  /** The names of all servers of the shard. */
+  readonly peers: readonly string[];
+  readonly shard: Shard | undefined;
+  readonly nameOf: (member: MemberName) => string;
+}
+
+function withLoss(causes: readonly Draft[], shardLoss: ShardLoss, scene: GroupScene): Draft[] {
+  const { members } = scene;
+  const { loss, peers, nameOf } = shardLoss;
+  const namesIn = (cause: Draft): string[] => cause.members.map((each) => members.nameOf(each));
+  const silent = loss.silent.map(nameOf);
+  // With several lost shards it is unknown to which of them a lost node belongs.
+  const former = members.formerNodes.map(({ address }) => members.nameOf(address));
+  const isOwn = (cause: Draft): boolean =>
+    cause.code === 'uncovered-slots' ||
+    namesIn(cause).some(
+      (name) => peers.includes(name) || (shardLoss.shard === undefined && former.includes(name)),
+    );
+  const own = causes.filter(isOwn);
+  // When all members answer, an absent node is that of a lost disk, which nobody can start.
+  const absent = members.absent.filter(({ state }) => state !== 'unlisted' || silent.length > 0);
+  const isAbsent = (name: string): boolean => absent.some((member) => member.name === name);
+  const absences = own.filter((cause) => cause.isAbsence === true && namesIn(cause).some(isAbsent));
+  const troubles = own.filter(({ code, codes }) => code === 'member-trouble' && codes.includes(code));
+  const troubled = troubles.flatMap(namesIn);
+  const emptied = [...loss.empty, ...loss.newcomers].map(nameOf).filter((name) => !troubled.includes(name));
+  const unknown = silent.filter((name) => !members.all.some((member) => member.name === name));
+  // A member that runs may have later writes, so no step gives them up.
+  const mayGiveUp = troubled.length === 0 && silent.every((name) => isAbsent(name) || unknown.includes(name));
+  const missing = `Start ${enumerated(unknown)} too. The group still needs that vote, although this member list lacks it.`;
+  const lastResort = [
+    ...(unknown.length === 0 ? [] : [processStep(missing, 'start', unknown)]),
+    ...(mayGiveUp ? lastResortOf(shardLoss, scene, unknown) : []),
+  ];
+  const roots = [
+    ...absences.map((absence) => withoutReplacement(absence, absence === absences.at(-1) ? lastResort : [])),
+    ...troubles,
+  ];
+  // When one shard has a master again, the others may be able to elect theirs.
+  const ofOtherShard = causes.find(({ title }) => loss.lacksMasters === true && title === LOST_MASTERS);
+  if (silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(shardLoss, scene));
+  else {
+    const isEmptyMachine = (machine: string): boolean =>
+      members.all.every((each) => each.machine !== machine || each.server?.hasData === false);
+    const empty = withoutData(
+      emptied.map((name) => (isEmptyMachine(name.split('/')[0]) ? name.split('/')[0] : name)),
+    );
+    if (emptied.length > 0) roots.push(causes.find(({ title }) => title === empty.title) ?? empty);
+    for (const name of (loss.outdated ?? []).map(nameOf))
+      roots.push({ ...remark(outdatedTitle(name), OUTDATED_ADVICE), members: [name] });
+  }
+  // No member lists the silent voter any more, so no absence carries the step.
+  if (absences.length === 0 && unknown.length > 0)
+    roots.unshift(
+      remark(`The group waits for ${enumerated(unknown)}`, 'A membership change is incomplete.', lastResort),
+    );
+  if (roots.length === 0) return [...causes];
+  // The server of an empty member waits for a master, and nothing listens at its port meanwhile.
+  const isOfEmptied = (cause: Draft): boolean =>
+    cause.code === 'unreachable-address' && namesIn(cause).every((name) => emptied.includes(name));
+  const effects = own.filter((cause) => OF_LOSS.includes(cause.code) || isOfEmptied(cause));
+  return [
+    ...roots.map((root) => absorbing({ ...root, severity: 'down' }, effects)),
+    ...causes.filter((each) => !effects.includes(each) && !roots.includes(each)),
+  ];
+}
+
+/** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
+function lastResortOf(
+  shardLoss: ShardLoss,
+  { members, group }: GroupScene,
+  unknown: readonly string[],
+): Step[] {
+  const { loss, note, peers, shard } = shardLoss;
+  const lacksMasters = loss.lacksMasters === true;
+  const ofShard = shardLoss.author.shard && shardName(shardLoss.author.shard);
+  const absent = members.absent.filter(({ name }) => peers.includes(name));
+  const isRash = absent.some(
+    ({ name: server, parts, member }) =>
+      (shard !== undefined && server === members.nameOf(shard.master.address) && !lacksMasters) ||
+      refusalOf(group, member) !== undefined ||
+      parts.some(({ problem }) => problem?.isReached === true),
+  );
+  const names = [
+    ...new Set([
+      ...absent.map(({ name, machine }) => machine ?? name),
+      ...unknown.map((name) => name.split('/')[0]),
+    ]),
+  ].sort();
+  const [verb, fresh] =
+    names.length === 1
+      ? ['is', 'it with an empty data directory']
+      : ['are', 'them with empty data directories'];
+  const reason = advice(inShard(reasonIn(note), ofShard));
+  const condition = `If ${enumerated(names)} ${verb} permanently lost,`;
+  if (isRash || note.command === undefined || loss.best === null) {
+    // When no other copy is left to wait for, the servers go on by themselves.
+    const price =
+      loss.best === null ? 'Data that are only there are then lost.' : 'The last writes may be lost.';
+    const text = `${condition} start ${fresh}, and check again (docs/troubleshooting.md has the steps). ${price}`;
+    return [reason, processStep(text, 'start-empty', names, 'discards')];
+  }
+  // A forced master takes no writes before most members run.
+  const lacksMajority = !lacksMasters && 2 * absent.length >= new Set(peers).size;
+  const text = `${condition}${lacksMajority ? ` start ${fresh}, and` : ''} continue${ofShard === undefined ? '' : ` ${ofShard}`} with the data of ${group.nameOf(loss.best)}:`;
+  return [
+    reason,
+    lacksMajority ? processStep(text, 'start-empty', names, 'discards') : advice(text),
+    group.step(note.command),
+  ];
+}
+
+function tooFewCopies({ note, loss, author }: ShardLoss, { group }: GroupScene): Draft {
+  const title = loss.lacksMasters === true ? LOST_MASTERS : 'Too many copies of the data are lost';
+  const steps = note.command === undefined ? [] : [group.step(note.command)];
+  return {
+    ...remark(title, shown(wordsOf({ ...note, command: undefined })), steps),
+    members: author.shard === undefined ? [] : [shardName(author.shard)],
+  };
+}
+
+function withoutData(names: readonly string[]): Draft {
+  const title = `${enumerated(names)} ${names.length === 1 ? 'has lost its' : 'have lost their'} data`;
+  const reason = 'Such a member can resynchronize only when enough of the others are running.';
+  return { ...remark(title, reason), members: names };
+}

@@ -1,0 +1,55 @@
+/** Turns the notes of the members into causes. Several members and shards may have the same note, which is shown once. Pure. */
+import { wordsOf, type Note, type NoteKind } from '../../../../member/model/note-kinds.js';
+import { sentenceOf } from '../../../../member/model/report.js';
+import type { Step } from '../advice/step.js';
+import type { Draft } from '../causes/draft.js';
+import { shown } from './command-words.js';
+import { notesOf } from './released-notes.js';
+import type { ReportedGroup } from './reported-group.js';
+
+/** A cause that stands for no finding. */
+export function remark(title: string, reason: string, commands: readonly Step[] = []): Draft {
+  return { code: 'member-trouble', codes: [], severity: 'advice', title, members: [], reason, commands };
+}
+
+export function notesIn(group: ReportedGroup, kinds: readonly NoteKind[]): Draft[] {
+  const { reports, outliers, names } = group;
+  const troubles = reports
+    .flatMap((report) => [report, ...report.servers])
+    .flatMap(({ trouble }) => (trouble === undefined ? [] : sentenceOf(trouble)));
+  // The finding about the lists tells these.
+  const isAboutLists = ({ kind, absent }: Note): boolean =>
+    outliers.length > 0 && (absent === undefined ? kind === 'lists-differ' : !names.includes(absent.name));
+  const drafts = new Map<string, Draft>();
+  // A member with another list waits for the wrong members, and would place shards on them.
+  const notes = reports.flatMap((report) =>
+    notesOf(report).filter(({ kind }) => !outliers.includes(report) || kind !== 'information'),
+  );
+  const isComplete = outliers.length === 0 && names.every((name) => group.reportOf(name) !== undefined);
+  for (const note of notes.map(withoutShard).map((each) => (isComplete ? each : withoutRebalance(each)))) {
+    const { kind, text, detail = '', command, shard } = note;
+    if (!kinds.includes(kind) || troubles.includes(wordsOf(note)) || isAboutLists(note)) continue;
+    // Each member tells a difference from its own side, and puts a name of its own list into a command.
+    const key = kind === 'lists-differ' || kind === 'passwords-differ' ? kind : `${text} ${detail}`;
+    const steps = command === undefined ? [] : [group.step(command)];
+    const draft = drafts.get(key) ?? remark(shown(text.replace(/\.$/, '')), shown(detail), steps);
+    drafts.set(key, {
+      ...draft,
+      members: [...new Set([...draft.members, ...(shard === undefined ? [] : [shown(shard)])])],
+    });
+  }
+  return [...drafts.values()];
+}
+
+/** That command fails until all members answer. */
+function withoutRebalance(note: Note): Note {
+  if (note.command?.startsWith('vedette group rebalance ') !== true) return note;
+  const detail = 'When all members run with the same list, continue with `vedette group rebalance`.';
+  return { ...note, detail, command: undefined };
+}
+
+/** A member's log needs the shard's name before the text. */
+function withoutShard(note: Note): Note {
+  const prefix = `${note.shard}: `;
+  return note.text.startsWith(prefix) ? { ...note, text: note.text.slice(prefix.length) } : note;
+}

@@ -1,0 +1,188 @@
+/** Findings about the processes of the members: their troubles, hangs, ports and loads. */
+import { addressOf } from '../../../../../member/model/member-list.js';
+import type { Trouble } from '../../../../../member/model/report.js';
+import { enumerated, formatDuration, joinedSentences, sentencesOf } from '../../../../../base/text/format.js';
+import { advice, processStep } from '../../advice/step.js';
+import { describeAbsence } from '../../findings/member-rules.js';
+import type { Observation } from '../../findings/rule.js';
+import { describeOverload } from '../../../../../member/model/overload.js';
+import { describeStall } from '../../../../../member/model/stall.js';
+import type { FindingCode } from '../../status.js';
+import { partsOf, printable } from '../../../../../client/reply-text.js';
+import { shown } from '../command-words.js';
+import { processNames, type GroupScene, type Member } from '../members.js';
+import type { GroupRule } from './rule.js';
+
+/** The findings that only guess from outside why a server does not work. */
+const GUESSES: readonly FindingCode[] = [
+  'no-answer',
+  'member-down',
+  'unreachable-address',
+  'broken-replication',
+  'unwritable-file',
+];
+
+export function troubledIn({ members }: GroupScene): Member[] {
+  return members.all.filter(({ server, report }) => (server?.trouble ?? report?.trouble) !== undefined);
+}
+
+/** A member knows why its server does not work, and its word replaces the guesses. */
+export function withTroubles(findings: readonly Observation[], scene: GroupScene): Observation[] {
+  const { members, groups, group } = scene;
+  const troubled = troubledIn(scene);
+  const isTroubled = (address: string): boolean =>
+    troubled.some(({ name }) => name === members.nameOf(address));
+  const isDown = findings.some(({ severity }) => severity === 'down');
+  // The verdict is about the end of a master. A troubled master may also be unable to go on without a replica.
+  const isAtRisk =
+    findings.some(({ severity }) => severity === 'at-risk') ||
+    groups.some(({ master }) => isTroubled(master.address));
+  const troubleOf = ({ server, report }: Member): Trouble => (server?.trouble ?? report?.trouble)!;
+  const keyOf = (member: Member): string => `${member.member} ${troubleOf(member).title}`;
+  // The servers of one machine have one disk, and so one trouble.
+  const told = [...new Set(troubled.map(keyOf))].map((key): Observation => {
+    const alike = troubled.filter((member) => keyOf(member) === key);
+    const troubles = alike.map(troubleOf);
+    return {
+      code: 'member-trouble',
+      severity: isDown ? 'down' : isAtRisk ? 'at-risk' : 'advice',
+      title: shown(troubles[0].title),
+      members: alike.map(({ addresses }) => addresses[0]),
+      concerns: alike.flatMap(({ addresses }) => addresses),
+      reason: joinedSentences(troubles.flatMap(({ text }) => sentencesOf(shown(text)))),
+      commands: troubles.flatMap(({ command }) => (command === null ? [] : group.step(command))),
+    };
+  });
+  return [
+    ...told,
+    ...findings.filter(({ code, members }) => !(GUESSES.includes(code) && members.some(isTroubled))),
+  ];
+}
+
+const overloadedServers: GroupRule = function* ({ members, readings }) {
+  for (const { server, addresses } of members.all) {
+    if (server?.overload === undefined) continue;
+    const { overload } = server;
+    const age = formatDuration(Math.max(0, readings.timeMs - overload.sinceMs));
+    const outlook =
+      overload.cause === 'queue'
+        ? 'A failover would not help. Reduce that load, or spread it over more shards.'
+        : 'The group waits for it up to --busy-timeout.';
+    yield {
+      code: 'overloaded',
+      severity: 'advice',
+      title: 'A server is overloaded',
+      members: [addresses[0]],
+      reason: printable(
+        `Its clients wait, because ${describeOverload(overload)}. That began ${age} ago. ${outlook}`,
+      ),
+      commands: [],
+    };
+  }
+};
+
+const stalledCommands: GroupRule = function* ({ members, readings }) {
+  for (const { server, addresses } of members.all) {
+    if (server?.stall === undefined || server.overload?.cause === 'command') continue;
+    const { stall } = server;
+    const age = formatDuration(Math.max(0, readings.timeMs - stall.sinceMs));
+    const outlook = stall.outcome === 'running' ? ' Its member restarts it unless the command ends.' : '';
+    yield {
+      code: 'stalled-command',
+      severity: 'advice',
+      title: 'A command has stalled a server',
+      members: [addresses[0]],
+      reason: printable(
+        `The server ${describeStall(stall)}. That began ${age} ago.${outlook} Fix that client, or split the work into smaller commands.`,
+      ),
+      commands: [],
+    };
+  }
+};
+
+/** The port for Sentinel clients is all that this program probes of a witness. Of other members it matters only to those clients. */
+const silentPorts: GroupRule = function* ({ topology: { ports = [] }, shell, members }) {
+  for (const port of ports) {
+    const member = members.at(port.address);
+    if (port.problem === null || member === undefined) continue;
+    if (member.state === 'ready') {
+      yield {
+        code: 'unreachable-address',
+        severity: ports.some(({ answer }) => answer !== null) ? 'advice' : 'at-risk',
+        title: 'The port for Sentinel clients does not answer',
+        members: [port.address],
+        reason: `The member is running, but that port cannot be read (${port.problem.text}).`,
+        commands: [
+          advice(`Check the firewall for port ${partsOf(port.address).port}. Other clients do not need it.`),
+        ],
+      };
+    } else if (member.isWitness === true && !port.isAlive) {
+      yield {
+        code: 'member-down',
+        severity: 'advice',
+        title: 'A witness is down',
+        members: [port.address],
+        reason: describeAbsence(port.problem),
+        commands: [shell.start(port, 'server')],
+      };
+    }
+  }
+};
+
+/** The server of such a member still takes part in a failover, so no other rule notices it. */
+const hangingMembers: GroupRule = function* ({ members: { hanging }, group, readings }) {
+  if (hanging.length === 0) return;
+  const processes = processNames(hanging);
+  const names = enumerated(processes);
+  const ports = enumerated([
+    ...new Set(hanging.map(({ member }) => String(addressOf(member!, 'peers').port))),
+  ]);
+  const common = {
+    code: 'member-trouble',
+    severity: 'at-risk',
+    members: hanging.map(({ parts }) => parts[0].address),
+    concerns: hanging.flatMap(({ addresses }) => addresses),
+  } as const;
+  const otherWay =
+    group.reports.length === 0
+      ? [
+          advice(
+            `No member has answered. For instances that \`vedette serve\` does not run, use --${readings.mode} HOST:PORT.`,
+          ),
+        ]
+      : [];
+  yield processes.length === 1
+    ? {
+        ...common,
+        title: `The process \`vedette serve\` of ${names} does not answer`,
+        reason:
+          `Another of its ports answers, so that process hangs, or its port ${ports} is blocked. ` +
+          'A process that hangs serves no client, and does not restart its server.',
+        commands: [
+          ...otherWay,
+          processStep(
+            `Restart the member ${names} if that port is open, with SIGKILL if it does not exit.`,
+            'restart',
+            processes,
+          ),
+        ],
+      }
+    : {
+        ...common,
+        title: `The processes \`vedette serve\` of ${names} do not answer`,
+        reason: `Other ports of theirs answer. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
+        commands: [
+          ...otherWay,
+          advice(
+            'Retry with a longer --timeout. Restart only a member that serves no client, and one at a time.',
+          ),
+        ],
+      };
+};
+
+export const PROCESS_RULES: readonly GroupRule[] = [
+  overloadedServers,
+  stalledCommands,
+  silentPorts,
+  hangingMembers,
+];

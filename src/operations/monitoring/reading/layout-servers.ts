@@ -1,0 +1,32 @@
+/**
+ * Tells the servers of members from external replicas. Any user who may replicate can announce an address, so only the
+ * former get the password. Pure.
+ */
+import { formatAddress } from '../../../client/address.js';
+import { addressOf, isMemberName, nameAt } from '../../../member/model/member-list.js';
+import { addressIn, partsOf } from '../../../client/reply-text.js';
+import type { Answer } from './reading.js';
+
+/**
+ * The members' servers that a server or a port for Sentinel clients names.
+ * @param address that of the answering instance
+ * @param mayHaveSentinels no member has answered, so it may be a manually configured sentinel
+ */
+export function layoutServersIn(
+  address: string,
+  { info, masters }: Answer,
+  mayHaveSentinels: boolean,
+): string[] {
+  const followed =
+    info.get('durable_state') === 'following' ? [addressIn(info, 'master_host', 'master_port')] : [];
+  const voters = info.get('durable_replicas')?.match(/[^,]+/g) ?? [];
+  const ofPorts = masters.flatMap(({ master, fields, replicas, sentinels }) => {
+    const ofMembers = [address, ...sentinels.map((each) => addressIn(each))]
+      .map((port) => nameAt(partsOf(port), 'sentinel'))
+      .filter(isMemberName)
+      .map((name) => formatAddress(addressOf(name, 'server')));
+    const isManual = mayHaveSentinels && !ofMembers.includes(master);
+    return [master, addressIn(fields), ...(isManual ? replicas.map((each) => addressIn(each)) : ofMembers)];
+  });
+  return [...followed, ...voters, ...ofPorts];
+}
