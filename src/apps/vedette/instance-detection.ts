@@ -1,9 +1,11 @@
 /** Recognizes a sentinel, a server or a cluster node whose address was given in place of a member. */
+import { isError } from '../../base/platform/is-error.js';
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
+import { reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
-import { ReplyError } from '../../client/reply.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
 import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
 import { SENTINEL_PORT } from './option-values.js';
 
@@ -32,25 +34,38 @@ function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: n
   );
 }
 
+/** With these replies a server refuses this program, and does not tell what it is. */
+const REFUSAL = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|BUSY|ERR max number of clients|ERR unknown command)/;
+
 /**
- * The kind of a server: the mode of one that `vedette serve` does not run, or `managed` for a member's server itself. Null for a
- * member's proxy, and without an answer.
+ * The kind of a server: the mode of one that `vedette serve` does not run, `managed` for a member's server itself, or `proxy`
+ * for the way to one. Null without an answer.
  */
-export function serverKind(
+export async function serverKind(
   platform: ClientPlatform,
   address: HostAndPort,
   credentials: Credentials,
   timeoutMs: number,
-): Promise<'cluster' | 'standalone' | 'managed' | null> {
-  const connection = new ClientConnection(platform, { ...credentials, address, callTimeoutMs: timeoutMs });
-  return new Promise((resolve) =>
-    connection.ask(['INFO', 'server', 'cluster', REVISION_SECTION], (_error, reply) => {
-      connection.close();
-      const info = infoFields(reply);
-      const clusterEnabled = info.get('cluster_enabled');
-      if (clusterEnabled === undefined) resolve(null);
-      else if (!info.has(REVISION_SECTION)) resolve(clusterEnabled === '1' ? 'cluster' : 'standalone');
-      else resolve(info.get('tcp_port') === String(address.port) ? 'managed' : null);
-    }),
-  );
+): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | null> {
+  const options = {
+    ...credentials,
+    isOptional: true as const,
+    address,
+    connectTimeoutMs: timeoutMs,
+    callTimeoutMs: timeoutMs,
+  };
+  const connection = new ClientConnection(platform, options);
+  const ask = (...sections: string[]): Promise<Reply | Error> =>
+    new Promise((resolve) =>
+      connection.ask(['INFO', ...sections], (error, reply) => resolve(error ?? reply)),
+    );
+  const first = await ask('server', 'cluster', REVISION_SECTION);
+  // Before Redis 7 the command takes one section.
+  const reply = first instanceof ReplyError && first.code === 'ERR' ? await ask() : first;
+  connection.close();
+  if (isError(reply)) return REFUSAL.test(reasonOf(reply)) ? 'refusing' : null;
+  const info = infoFields(reply);
+  if (info.size === 0) return null;
+  if (info.has(REVISION_SECTION)) return info.get('tcp_port') === String(address.port) ? 'managed' : 'proxy';
+  return info.get('cluster_enabled') === '1' ? 'cluster' : 'standalone';
 }

@@ -100,8 +100,18 @@ export async function accessByAddress(
     throw new ServeError('NO_ANSWER', text);
   }
   const sentinels = addresses.map(({ host }) => ({ host, port: SENTINEL_PORT }));
-  const isUsualServer = modes.some((mode, index) => mode !== null && addresses[index].port === SERVER_PORT);
+  const isUsualServer = modes.some(
+    (mode, index) => (mode === 'standalone' || mode === 'refusing') && addresses[index].port === SERVER_PORT,
+  );
   if (isUsualServer && (await areSentinels(sentinels))) return accessToSeeds(platform, flags, sentinels);
+  if (modes.includes('standalone') || modes.includes('refusing')) {
+    const direct = accessToSeeds(platform, flags, addresses);
+    return { ...direct, target: { ...direct.target, mode: 'standalone' } };
+  }
+  if (modes.includes('proxy') && !(await areSentinels(names.map((name) => addressOf(name, 'sentinel'))))) {
+    const text = `${names[modes.indexOf('proxy')]} is a proxy of a group, but ${access.absence}. Name a member, and open that port.`;
+    throw new ServeError('NO_ANSWER', text);
+  }
   if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
   return access;
 }

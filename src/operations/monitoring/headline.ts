@@ -101,7 +101,7 @@ export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMem
   const isNamed = isAbsence || members.every((member) => words.includes(member));
   if (isNamed) return title;
   const isForEach = members.length > 1 && isIndefinite && !OF_SEVERAL.includes(cause.codes[0]);
-  return `${title} (${isForEach ? 'each of ' : ''}${listed(members, maxMembers)})`;
+  return `${title} (${isForEach ? 'each of ' : ''}${listed(members, cause.codes[0] === 'no-answer' ? Infinity : maxMembers)})`;
 }
 
 /** `10:30`, with the date if that is not today. */

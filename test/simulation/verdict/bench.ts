@@ -3,7 +3,11 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { assess } from '../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
-import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import {
+  DEFAULT_TIMEOUT_MS,
+  Survey,
+  type Target,
+} from '../../../src/operations/monitoring/reading/survey.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { keySlot, SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
@@ -155,20 +159,20 @@ export class Bench {
     return this.call(name, 'EXISTS', TAG + key) === 1;
   }
 
-  async status(): Promise<Status> {
-    const { mode } = this.layout;
-    const seeds = (mode === 'sentinel' ? this.voters : this.names).map((name) => ({
-      host: this.hostOf(name).address,
-      port: this.portOf(name),
-    }));
-    const survey = new Survey(this.processes.status, {
-      mode,
-      seeds,
+  /** @param named the instances whose addresses the operator gives */
+  targetOf(named = this.layout.mode === 'sentinel' ? this.voters : this.names): Target {
+    return {
+      mode: this.layout.mode,
+      seeds: named.map((name) => ({ host: this.hostOf(name).address, port: this.portOf(name) })),
       name: null,
       serverCredentials: this.observerLogin,
       sentinelCredentials: {},
       timeoutMs: DEFAULT_TIMEOUT_MS,
-    });
+    };
+  }
+
+  async status(target = this.targetOf()): Promise<Status> {
+    const survey = new Survey(this.processes.status, target);
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));
     for (let turns = 0; !progress.isDone; turns++) {

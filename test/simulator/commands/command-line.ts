@@ -37,21 +37,24 @@ export class CommandLine {
     private readonly world: VirtualWorld,
     private readonly environment: Readonly<Record<string, string>>,
     private readonly program: Program,
+    private readonly name: string,
   ) {
     world.host(OPERATOR_HOST).disk.makeDirectory(BACKUP_LOCATION);
   }
 
+  /** @param name begins the names of its processes */
   static async open(
     world: VirtualWorld,
     environment: Readonly<Record<string, string>>,
+    name = 'vedette',
   ): Promise<CommandLine> {
     const { runVedette } = await import('./loaded-program.js');
-    return new CommandLine(world, environment, runVedette);
+    return new CommandLine(world, environment, runVedette, name);
   }
 
   start(args: readonly string[]): Command {
     const { world, environment, storage } = this;
-    const process = world.createProcess(`vedette-${++this.processCount}`, {
+    const process = world.createProcess(`${this.name}-${++this.processCount}`, {
       host: OPERATOR_HOST,
       environment,
     });

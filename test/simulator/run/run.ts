@@ -4,6 +4,7 @@
  */
 import type { LogLevel } from '../../../src/base/log/logger.js';
 import { installCheckers } from '../checkers/index.js';
+import { checkVerdict } from '../checkers/true-verdict.js';
 import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
 import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
@@ -124,15 +125,17 @@ class RunSequence implements RunSteps {
     if (!(await (topology.play?.(later, this) ?? this.play(later)))) return;
     if (topology.endure !== undefined) {
       this.injection.endPassingFaults();
-      if (!(await topology.endure(scene, this))) return;
+      if (!(await topology.endure(scene, this)) || !(await checkVerdict(scene))) return;
     }
     scene.isHealed = true;
     this.injection.healAll();
     if ((await topology.recover?.(this)) === false || !(await this.serveAgain())) return;
-    for (const trial of trials) if (!(await this.survive(trial))) return;
+    for (const trial of trials) if (!(await checkVerdict(scene)) || !(await this.survive(trial))) return;
     for (const client of this.clients) client.stop();
     scene.areClientsStopped = true;
-    if (await this.agree()) scene.emit('settled');
+    if (!(await this.agree())) return;
+    scene.emit('settled');
+    if (scene.violations.length === 0) await checkVerdict(scene);
   }
 
   async pass(ms: number): Promise<boolean> {
@@ -221,6 +224,7 @@ class RunSequence implements RunSteps {
       hasWrittenSince(scene, sample, sinceMs) ? null : `no client can write during ${describeFault(trial)}`;
     if (!(await this.waitFor('availability', findOutage))) return false;
     scene.emit('trial-passed', trial);
+    if (!(await checkVerdict(scene))) return false;
     this.injection.healAll();
     return this.serveAgain();
   }

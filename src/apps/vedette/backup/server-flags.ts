@@ -4,6 +4,7 @@ import type { Source } from '../../../operations/backup/taking/masters.js';
 import type { HostAndPort } from '../../../client/address.js';
 import type { Target } from '../../../operations/monitoring/reading/survey.js';
 import type { Platform } from '../../../base/platform/platform.js';
+import { ServeError } from '../../../member/model/errors.js';
 import { oneAddressWithPort, SERVER_PORT } from '../option-values.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from '../target-flags.js';
 
@@ -28,5 +29,11 @@ export async function serversFrom(
   if ([server ?? sentinel ?? cluster, command.args.at(0)].filter((given) => given !== undefined).length !== 1)
     command.error('error: one of a member, --server, --sentinel or --cluster must be given');
   const { machine, target } = await accessFrom(platform, { ...flags, cluster: server ?? cluster }, command);
-  return { machine, servers: server === undefined ? target : { ...target, mode: 'server' } };
+  const { mode } = target;
+  if (mode === 'standalone')
+    throw new ServeError(
+      'NO_ANSWER',
+      `no member answers at ${command.args[0]}. For a single server use --server.`,
+    );
+  return { machine, servers: { ...target, mode: server === undefined ? mode : 'server' } };
 }

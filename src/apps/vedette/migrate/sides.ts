@@ -162,5 +162,5 @@ async function askMembers(
     nameAt(address, info.get('tcp_port') === String(address.port) ? 'server' : 'clients'),
   );
   const { mode, seeds } = targetOfMembers(report.list, access.credentials, () => [report]);
-  return { mode, seeds, name: mode === 'sentinel' ? MASTER_NAME : null };
+  return mode === 'cluster' ? { mode, seeds, name: null } : { mode: 'sentinel', seeds, name: MASTER_NAME };
 }

@@ -8,7 +8,7 @@ import type { Report } from '../../../member/model/report.js';
 import type { MemberAccess } from './member-access.js';
 import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
 
-/** The report of the first member that answers, and those of its fellows. @throws ServeError, that of the first name */
+/** The report of the first member that answers, and those of its fellows. @throws ServeError, which names all that were tried */
 export async function firstReports(
   access: MemberAccess,
   names: readonly MemberName[],
@@ -33,7 +33,11 @@ async function fromAny(access: MemberAccess, names: readonly MemberName[]): Prom
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error;
     const errors = error.errors as unknown[];
-    throw errors.find((each) => !(each instanceof ServeError && each.code === 'NO_ANSWER')) ?? errors[0];
+    const silences = errors.filter(
+      (each): each is ServeError => each instanceof ServeError && each.code === 'NO_ANSWER',
+    );
+    if (silences.length < errors.length) throw errors.find((each) => !silences.includes(each as ServeError));
+    throw new ServeError('NO_ANSWER', silences.map(({ message }) => message).join('; '));
   }
 }
 

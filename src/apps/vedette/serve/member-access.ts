@@ -26,7 +26,7 @@ import { askMembersLoad } from './members-load.js';
 import { namesKnownTo } from '../../../member/model/known-members.js';
 
 const TIMEOUT_MS = 2000;
-const REPORT_LIFE_MS = 5000;
+const REPORT_LIFE_MS = 3000;
 const SERVER_TIMEOUT_MS = 10_000;
 const ORDER_TIMEOUT_MS = 55_000;
 
@@ -134,11 +134,14 @@ export class MemberAccess {
   keptCurrent(first: readonly Report[]): () => readonly Report[] {
     const { clock } = this.machine;
     let [reports, askedAtMs] = [first, clock.monotonicMs()];
+    // The names outlast an outage of all members. Their reports do not, because they would vouch for dead servers.
+    let names = namesKnownTo(first[0]);
     const askAgain = async (): Promise<void> => {
+      askedAtMs = Infinity;
+      const outcomes = await Promise.allSettled(names.map((name) => this.ask(name)));
       askedAtMs = clock.monotonicMs();
-      const outcomes = await Promise.allSettled(namesKnownTo(reports[0]).map((name) => this.ask(name)));
-      const answers = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
-      if (answers.length > 0) reports = answers;
+      reports = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+      if (reports.length > 0) names = [...new Set(reports.flatMap(namesKnownTo))];
     };
     return () => {
       if (clock.monotonicMs() - askedAtMs > REPORT_LIFE_MS) void askAgain();

@@ -27,7 +27,12 @@ export async function history({ machine, target, cli }: Access, screen: Screen):
       }));
     const status = assess(readings, cli);
     const failovers = chronicle.failovers(readings, status);
-    const exitStatus = probes.some(({ reading }) => reading?.answer) ? 0 : 2;
+    const exitStatus = [...survey.probes.values()].some(
+      ({ options, reading }) =>
+        reading?.answer && (options.kind !== 'server' || target.mode === 'standalone'),
+    )
+      ? 0
+      : 2;
     if (screen.isJson) {
       screen.json({ failovers, missing });
       return exitStatus;
@@ -49,6 +54,8 @@ export async function history({ machine, target, cli }: Access, screen: Screen):
     }
     if (failovers.length === 0 && hasTold.includes(true))
       screen.line('No failover since the members started.');
+    if (target.mode === 'standalone')
+      screen.line('A server without sentinels keeps no history of failovers.');
     if (missing.length > 0) {
       const nameOf = (address: string): string =>
         status.members.find((each) => each.address === address)?.name ?? address;

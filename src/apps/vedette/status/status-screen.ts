@@ -114,7 +114,7 @@ export function groupColumn({ mode, served }: Status): Column {
   const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
   return {
     title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME',
-    cell: ({ group }) => group ?? '',
+    cell: ({ group }) => (mode === 'standalone' ? '' : (group ?? '')),
   };
 }
 

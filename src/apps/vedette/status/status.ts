@@ -4,6 +4,7 @@ import type { Health, Status } from '../../../operations/monitoring/model/status
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
+import { wrap } from '../wrap.js';
 import { printStatus } from './status-screen.js';
 
 const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1, down: 2 };
@@ -17,10 +18,10 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     if (absence !== undefined) screen.json({ ...model, notes: [absence] });
     else screen.json(access.reports === undefined ? model : { ...model, notes });
   } else if (absence !== undefined && model.members.length === 0) {
-    screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
+    screen.line(wrap(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`, 2, 0));
     // Nothing shows what should run there, so the step names no program.
     screen.line('Check the address, and start the member, sentinel or node if it has stopped.');
-    screen.line('If others are running, name one of those.');
+    screen.line('If the deployment has further addresses, name those too.');
   } else {
     printStatus(screen, model, utcOffsetOf(access), showsAll);
   }

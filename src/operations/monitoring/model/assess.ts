@@ -10,22 +10,31 @@ import { outlookOf } from './causes/outlook.js';
 import { clusterTopology } from './cluster-topology.js';
 import { DIAGNOSES } from './diagnoses/diagnoses.js';
 import { withResyncWarnings } from './diagnoses/lost-history.js';
-import { COMMON_RULES, MANUAL_RULES } from './findings/findings.js';
+import { COMMON_RULES, MANUAL_RULES, STANDALONE_RULES } from './findings/findings.js';
 import { sceneOf, statusOf } from './scene.js';
 import { sentinelTopology } from './sentinel-topology.js';
 import { assessGroup } from './served/assess-group.js';
 import type { Status } from './status.js';
-import { nameAt } from './topology.js';
+import { nameAt, type Topology } from './topology.js';
+import { rememberedTopology, standaloneTopology } from './unwatched-topology.js';
 
 /** @param cli the words that begin a command of vedette-cli for these instances, with their options for TLS */
 export function assess(readings: Readings, cli: readonly string[]): Status {
   if (readings.group !== undefined) return assessGroup(readings.group, readings, cli);
-  const topology = readings.mode === 'cluster' ? clusterTopology(readings) : sentinelTopology(readings);
-  const scene = sceneOf(readings, topology, new Shell(cli, readings));
+  const scene = sceneOf(readings, topologyOf(readings), new Shell(cli, readings));
+  const rules =
+    readings.mode === 'standalone' ? STANDALONE_RULES : [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES];
   const observations = withResyncWarnings(
-    [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES].flatMap((rule) => [...rule(scene)]),
+    rules.flatMap((rule) => [...rule(scene)]),
     scene,
   );
   const causes = causesOf(rootsIn(scene, observations, absentInstances(scene)), nameAt);
   return statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
+}
+
+function topologyOf(readings: Readings): Topology {
+  if (readings.mode === 'cluster') return clusterTopology(readings);
+  if (readings.mode === 'standalone') return standaloneTopology(readings);
+  const topology = sentinelTopology(readings);
+  return topology.sentinels.length > 0 ? topology : (rememberedTopology(readings) ?? topology);
 }

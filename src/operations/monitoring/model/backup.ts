@@ -5,6 +5,8 @@ import type { BackupStatus } from './status.js';
 
 /** A follower is at most five seconds behind. A failover or a change of the follower takes less than this. */
 export const OLD_BACKUP_MS = 60_000;
+/** A follower that reports no problem may be taking a large snapshot, but not for longer than this. */
+export const STOPPED_BACKUP_MS = 15 * 60_000;
 
 export function backupStatus(reports: readonly BackupReport[], nowMs: number): BackupStatus | undefined {
   if (reports.length === 0) return undefined;

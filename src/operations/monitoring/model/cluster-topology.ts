@@ -4,7 +4,13 @@ import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
-import { isSignOfLife, type Answer, type ClusterView, type Readings } from '../reading/reading.js';
+import {
+  isSignOfLife,
+  type Answer,
+  type ClusterView,
+  type Reading,
+  type Readings,
+} from '../reading/reading.js';
 import { CLUSTER_DEFAULTS } from './cluster-election.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
@@ -49,12 +55,16 @@ export function clusterTopology(
   const masters = nodes.filter(({ id }) => ranges.has(id));
   const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
   masters.sort((a, b) => firstSlot(a) - firstSlot(b));
+  const deposed = nodes.filter(
+    ({ id, line, answer }) => answer !== null && line.slots.length > 0 && !ranges.has(id),
+  );
   const groups = masters.map((master) => {
     const [first, ...further] = ranges.get(master.id)!;
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
     return {
       name: further.length === 0 ? first : `${first}+${further.length}`,
       ownedSlots: slotCountIn([first, ...further]),
+      claimants: deposed.filter(({ line }) => overlap(line.slots, [first, ...further])),
       ...shard(master, replicas, masters),
     };
   });
@@ -65,6 +75,13 @@ export function clusterTopology(
       role: server.line.masterId === null ? ('master' as const) : ('replica' as const),
     }));
   return { groups, sentinels: [], spares, uncovered: nodes.length === 0 ? [] : uncovered };
+}
+
+function overlap(a: readonly string[], b: readonly string[]): boolean {
+  const others = rangesOf({ slots: b });
+  return rangesOf({ slots: a }).some((one) =>
+    others.some(({ first, last }) => one.first <= last && first <= one.last),
+  );
 }
 
 function slotCountIn(slots: readonly string[]): number {
@@ -79,12 +96,14 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
   const usualOwners = commonest(views.map(({ owners }) => owners));
   const lines = new Map<string, NodeView>();
   const suspicions = new Map<string, number>();
-  for (const view of views.toSorted(
+  // While no node answers, the last views still show which nodes there are.
+  const listings = views.length > 0 ? views : lastViewsIn(byAddress.values());
+  for (const view of listings.toSorted(
     (a, b) => Number(b.owners === usualOwners) - Number(a.owners === usualOwners),
-  )) {
+  ))
     for (const line of view.nodes.values()) if (!lines.has(line.id)) lines.set(line.id, line);
-    for (const { id } of view.suspects) suspicions.set(id, (suspicions.get(id) ?? 0) + 1);
-  }
+  for (const { id } of views.flatMap(({ suspects }) => suspects))
+    suspicions.set(id, (suspicions.get(id) ?? 0) + 1);
   const nodes = [...lines.values()].map((known): Node => {
     const { id } = known;
     const own = answering.get(id);
@@ -132,6 +151,11 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
     };
   });
   return nodes.sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+/** The newest comes first. */
+function lastViewsIn(readings: Iterable<Reading>): ClusterView[] {
+  return [...readings].flatMap(({ lastAnswer }) => lastAnswer?.cluster ?? []).sort((a, b) => b.atMs - a.atMs);
 }
 
 /**

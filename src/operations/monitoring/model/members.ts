@@ -72,7 +72,11 @@ function stateOf({ answer, isAlive, isSuspected }: Peer): MemberState {
 }
 
 /** Vedette and Valkey also report the version of Redis that they are compatible with. */
+export function productOf(info: Fields): string {
+  return ['Vedette', 'Valkey'].find((name) => info.has(`${name.toLowerCase()}_version`)) ?? 'Redis';
+}
+
 function versionOf(info: Fields): string {
-  const product = ['vedette', 'valkey'].find((name) => info.has(`${name}_version`)) ?? 'redis';
+  const product = productOf(info).toLowerCase();
   return `${product} ${info.get(`${product}_version`) ?? '?'}`;
 }

@@ -3,6 +3,7 @@ import { enumerated, formatDuration } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/reply-text.js';
 import { certificateEnds } from './certificates.js';
 import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election.js';
+import type { Fact } from './facts/fact.js';
 import { blame, blameFaulty, type Blame } from './findings/rule.js';
 import { PASSWORD, type Shell } from './advice/shell.js';
 import { advice, inWords, type Step } from './advice/step.js';
@@ -19,6 +20,8 @@ export interface Risk {
   readonly members: readonly Peer[];
   readonly fix: (shell: Shell) => Step[];
   readonly causedBy?: readonly Blame[];
+  readonly explains?: readonly Blame[];
+  readonly evidence?: readonly Fact[];
 }
 
 export function* risksOf(election: Election, group: Group): Iterable<Risk> {

@@ -7,9 +7,12 @@ import { findingsFrom } from './findings/findings.js';
 import type { Observation, Scene } from './findings/rule.js';
 import { membersOf } from './members.js';
 import { migrationStatus } from './migration.js';
-import type { Cause, Finding, Health, Status } from './status.js';
+import type { Cause, Finding, FindingCode, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
+
+/** The titles of these findings say more than the forecast of a failover. */
+const TELLS_MORE: readonly FindingCode[] = ['split-brain', 'no-sentinels'];
 
 export function sceneOf(readings: Readings, topology: Topology, shell: Shell): Scene {
   const groups = topology.groups.map((group) => ({ ...group, ...judge(group, readings.timeMs) }));
@@ -62,7 +65,7 @@ function summaryOf(health: Health, groups: Scene['groups'], findings: readonly F
         ? 'A failover would work now.'
         : `A failover would work now for each of the ${counted(groups.length, 'master')}.`;
     case 'at-risk': {
-      if (affected.length === 0) return `${findings[0].title}.`;
+      if (affected.length === 0 || TELLS_MORE.includes(findings[0].code)) return `${findings[0].title}.`;
       const verdicts = groups.map(({ verdict }) => verdict).filter((verdict) => verdict.health === health);
       const masters = listed(affected, 2);
       if (verdicts.some(({ obstacle }) => obstacle !== null))

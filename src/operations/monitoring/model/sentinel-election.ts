@@ -37,6 +37,7 @@ interface Leader {
 
 export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Election {
   const { name, voters, replicas } = group;
+  if (!voters.some((voter) => viewOf(voter, name))) return unwatchedElection(group, lost);
   // A sentinel that monitors another server would not notice the loss of this master.
   const watching = voters.filter((voter) => !monitorsOtherServer(voter, group));
   const standing = (watching.some((voter) => viewOf(voter, name)) ? watching : voters)
@@ -84,6 +85,27 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
             },
           ]
         : doubtsAbout(able, name),
+  };
+}
+
+/** No sentinel tells its view. Those that run may still fail over. */
+function unwatchedElection({ voters, replicas, limits }: Group, lost: ReadonlySet<Peer>): Election {
+  const running = voters.filter((voter) => voter.isAlive && !lost.has(voter));
+  const ranking = rankReplicas(
+    replicas.map(({ facts }) => facts),
+    limits,
+  );
+  return {
+    votes: { known: voters.length, working: running.length, needed: majorityOf(voters.length) },
+    winners: replicas.filter(({ address }) => address === ranking.ranked.at(0)?.name),
+    refused: refusedIn(ranking),
+    directed: replicas.filter(({ isAlive }) => isAlive),
+    delays: [],
+    losesSight: () => false,
+    doubts:
+      running.length === 0
+        ? []
+        : [{ text: 'whether enough sentinels would vote', members: running, isDecisive: true }],
   };
 }
 

@@ -8,11 +8,12 @@ import type { Action } from './advice/step.js';
 import type { Fact } from './facts/fact.js';
 import type { OverloadReport } from '../../../member/model/overload.js';
 
-/** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
+/** `at-risk`: a failover would not work now or could not be checked, or data are in danger. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
 
 export interface Status {
-  readonly mode: 'sentinel' | 'cluster';
+  /** `standalone`: servers that were named without sentinels. */
+  readonly mode: 'sentinel' | 'cluster' | 'standalone';
   readonly timeMs: number;
   readonly health: Health;
   /** The health in one sentence. */
@@ -193,12 +194,15 @@ export const FINDING_CODES = [
   'incomplete-restore',
   'master-down',
   'uncovered-slots',
+  'stuck-failover',
+  'split-brain',
   'data-differ',
   'blocked-by-guard',
   'wrong-master',
   'copied-sentinel-file',
   'copied-node-file',
   'split-sentinels',
+  'no-sentinels',
   'no-quorum',
   'no-replica',
   'no-successor',

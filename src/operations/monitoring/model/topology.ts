@@ -66,6 +66,8 @@ export interface Group {
   readonly replicas: readonly Candidate[];
   /** Only under sentinels. They are not among the replicas. */
   readonly strangers?: readonly Stranger[];
+  /** Only in a cluster: former masters that still claim its slots. They are among the spares. */
+  readonly claimants?: readonly Server[];
   readonly limits: EligibilityLimits;
   readonly electors: 'sentinels' | 'masters' | 'servers';
   /** All that have a vote in a failover of this master. */

@@ -14,6 +14,7 @@ import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, wrongSuspicion, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
 import { serverElection } from './server-election.js';
+import { splitBrain } from './split-brain.js';
 import type { Verdict } from './status.js';
 import {
   electsByItself,
@@ -68,6 +69,7 @@ export function judge(group: Group, timeMs: number): Judgement {
       : [];
   const hostLoss = outage === null && obstacle === null ? hostLossOf(group) : null;
   const risks = [
+    ...splitBrain(group),
     ...(outage === null ? wrongSuspicion(group) : []),
     ...(ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks),
   ];
@@ -122,7 +124,8 @@ function causeOfOutage(group: Group, obstacle: string | null): Outage | null {
 }
 
 /** Among servers each candidate counts its own votes. */
-function voteObstacleIn({ votes: { working, needed } }: Election, { electors }: Group): string | null {
+function voteObstacleIn({ votes: { known, working, needed } }: Election, { electors }: Group): string | null {
+  if (known === 0) return 'no sentinel is known';
   const noun = electors === 'sentinels' ? 'sentinel' : 'master';
   const voters = working === 0 ? `no ${noun}` : `only ${counted(working, noun)}`;
   return electors !== 'servers' && working < needed

@@ -4,7 +4,8 @@ import type { Check, CheckResult } from '../../../failover/checks.js';
 import type { ReportedGroup } from '../model/served/reported-group.js';
 import type { Fields } from '../../../client/reply-text.js';
 
-export type Mode = 'sentinel' | 'cluster';
+/** `standalone`: only the given servers are read. */
+export type Mode = 'sentinel' | 'cluster' | 'standalone';
 
 /** The questions that a member gets: those for a sentinel, for a server that sentinels monitor, or for a cluster node. */
 export type MemberKind = 'sentinel' | 'server' | 'node';

@@ -15,7 +15,7 @@ import type { Answer, LoginWords, MemberKind, Mode, Reading, Readings } from './
 /** A topology, and how to get into its members. */
 export interface Target {
   readonly mode: Mode;
-  /** Sentinels, or nodes of a cluster. */
+  /** Sentinels, nodes of a cluster, or standalone servers. */
   readonly seeds: readonly HostAndPort[];
   /** Only this master of the sentinels; null: all that the seeds monitor. */
   readonly name: string | null;
@@ -36,6 +36,12 @@ export const DEFAULT_TIMEOUT_MS = 1500;
 const SECOND_LOOK_MS = 200;
 /** A replica that its master refuses tries again after a second. */
 const REPLICA_RETRY_MS = 1300;
+
+const SEED_KINDS: Readonly<Record<Mode, MemberKind>> = {
+  sentinel: 'sentinel',
+  cluster: 'node',
+  standalone: 'server',
+};
 
 interface SurveyEvents {
   /** A probe has a new reading. */
@@ -63,7 +69,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
       target.serverCredentials,
     );
     this.seeds = [...new Set(target.seeds.map(formatAddress))];
-    for (const seed of this.seeds) this.add(seed, target.mode === 'sentinel' ? 'sentinel' : 'node');
+    for (const seed of this.seeds) this.add(seed, SEED_KINDS[target.mode]);
     for (const [address, kind] of this.listed) if (!this.probes.has(address)) this.add(address, kind);
   }
 
@@ -92,7 +98,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
   async readAll(): Promise<Readings> {
     await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
     const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
-    const isComplete = answering.length === this.probes.size || this.target.mode === 'sentinel';
+    const isComplete = answering.length === this.probes.size || this.target.mode !== 'cluster';
     if (answering.length > 0) {
       const hasRejected = answering.some(({ reading }) => (reading?.answer?.rejectedSyncs ?? 0) > 0);
       const mayRefuseReplica = hasRejected && this.target.group === undefined;
@@ -123,11 +129,14 @@ export class Survey extends EventEmitter<SurveyEvents> {
     await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
   }
 
-  /** Closes the probes of former members. While no member answers, all are kept. */
+  /** Closes the probes of former members. While most voters are silent all are kept, because any of them may be the first to return. */
   forgetUnnamed(): void {
+    const voters = [...this.probes.values()].filter(({ options }) => options.kind !== 'server');
+    // One that has lost its file knows nobody.
+    const informed = voters.filter(({ reading }) => reading?.answer && this.namedBy(reading.answer).size > 1);
+    if (2 * informed.length < voters.length) return;
     const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
     const named = new Set(answers.flatMap((answer) => [...this.namedBy(answer).keys()]));
-    if (named.size === 0) return;
     for (const [address] of this.listed) named.add(address);
     for (const [address, probe] of this.probes) {
       // A sentinel does not name itself, and it may be the last one that answers.
@@ -178,6 +187,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
     const named = new Map<string, MemberKind>();
+    // The replicas of a managed service have addresses that nobody else reaches.
+    if (this.target.mode === 'standalone') return named;
     const isFollowing =
       this.target.group === undefined
         ? this.guardsPassword && info.get('master_link_status') === 'up'

@@ -153,7 +153,7 @@ export function scrapeTopology(
   const scrape = new Scrape();
   scrape.add(
     'vedette_health',
-    '0 healthy, 1 a failover would not work, 2 down.',
+    '0 healthy, 1 at risk, 2 down.',
     ['healthy', 'at-risk', 'down'].indexOf(status.health),
   );
   for (const { name, verdict, voters, consistency } of status.groups) {
@@ -186,8 +186,13 @@ export function scrapeTopology(
       { code },
     );
   }
+  const answering = new Set(
+    status.members.flatMap(({ address, problem, observedMs }) =>
+      problem === null && observedMs !== null ? address : [],
+    ),
+  );
   for (const { name: addr, state, addresses } of status.served ?? []) {
-    const answers = addresses.every((address) => readings.byAddress.get(address)?.answer);
+    const answers = addresses.every((address) => answering.has(address));
     const works = state === 'overloaded' || (answers && !FAULTS.includes(state));
     scrape.add(
       'vedette_member_up',
@@ -206,9 +211,13 @@ export function scrapeTopology(
     const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
     scrape.add('vedette_overloaded', 'The server is overloaded, mostly by this command.', 1, labels);
   }
-  for (const { address: addr, lagBytes } of status.members) {
+  for (const { address: addr, lagBytes, observedMs } of status.members) {
     const answer = readings.byAddress.get(addr)?.answer ?? null;
-    scrape.add('redis_up', 'The member answers.', answer !== null, { addr });
+    scrape.add('redis_up', 'The member answers.', answering.has(addr), { addr });
+    const ageSeconds = observedMs === null ? null : Math.max(0, readings.timeMs - observedMs) / 1000;
+    scrape.add('vedette_observation_age_seconds', 'The time since the instance was last asked.', ageSeconds, {
+      addr,
+    });
     scrape.add('vedette_replica_lag_bytes', 'The replication lag in bytes.', lagBytes, {
       addr,
     });

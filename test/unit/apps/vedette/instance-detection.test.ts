@@ -18,7 +18,7 @@ test('a sentinel is recognized without its password, and neither a server nor a 
   expect(await Promise.all(answers)).toEqual([true, false, false]);
 });
 
-test('a server outside `vedette serve` is recognized only after a login', async () => {
+test('a server outside `vedette serve` tells its kind only after a login', async () => {
   const world = new SentinelWorld();
   world.startServer('server-1', null, ['requirepass word']);
   world.advance(100);
@@ -27,5 +27,5 @@ test('a server outside `vedette serve` is recognized only after a login', async 
     serverKind(process, { host: 'server-1', port: 6379 }, { password }, 1000),
   );
   world.advance(2000);
-  expect(await Promise.all(answers)).toEqual(['standalone', null]);
+  expect(await Promise.all(answers)).toEqual(['standalone', 'refusing']);
 });

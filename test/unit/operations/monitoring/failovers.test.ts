@@ -74,3 +74,52 @@ test('a member that repeats a step counts once', () => {
   );
   expect(joinedSteps(failoversOf(repeats)[0])).toMatchObject([{ observer: 's:1', others: 1 }]);
 });
+
+test('no effect comes before its cause, although the winner reports its candidacy late', () => {
+  const inEpoch = (each: Step): Step => ({ ...each, epoch: '2' });
+  const [{ steps, totalMs, epoch, title }] = failoversOf([
+    step(0, 'c:1', 'suspected'),
+    step(5, 'b:1', 'confirmed'),
+    ...[step(10, 'c:1', 'vote-cast'), step(28, 'c:1', 'switched')].map(inEpoch),
+    ...(['attempt-started', 'vote-cast', 'elected', 'promoted'] as const).map((event) =>
+      inEpoch(step(30, 'b:1', event)),
+    ),
+  ]);
+  expect(steps.map(({ event, offsetMs }) => `${offsetMs} ${event}`)).toEqual([
+    ...['0 suspected', '5 confirmed', '10 attempt-started', '10 vote-cast'],
+    ...['28 vote-cast', '28 elected', '28 promoted', '28 switched'],
+  ]);
+  expect([totalMs, epoch, title]).toEqual([28, '2', 'm: a:1 was replaced by b:1 in 28 ms (epoch 2)']);
+});
+
+test.each<[string, Step[], string]>([
+  ['an aborted switchover', [step(0, 's:1', 'attempt-started'), step(8000, 's:1', 'aborted')], 'aborted'],
+  ['a switchover without an end', [step(0, 's:1', 'attempt-started')], 'aborted'],
+  ['the suspicion of a sentinel that is cut off', [step(0, 's:2', 'suspected')], 'recovered'],
+  [
+    'an outage whose end one sentinel has missed',
+    [
+      step(0, 's:1', 'suspected'),
+      step(0, 's:2', 'suspected'),
+      step(9, 's:1', 'confirmed'),
+      step(900, 's:1', 'cleared'),
+    ],
+    'recovered',
+  ],
+])('%s is no part of a later crash', (_name, earlier, outcome) => {
+  const crash = [
+    { ...step(10_000, 's:1', 'suspected'), silentMs: 1000, heardMs: 9000 },
+    step(10_050, 's:1', 'confirmed'),
+    step(10_100, 's:1', 'switched'),
+  ];
+  expect(failoversOf([...earlier, ...crash])).toMatchObject([{ outcome }, { startMs: 9000, totalMs: 1100 }]);
+});
+
+test('a sentinel that starts during an outage begins no second failover', () => {
+  const steps = [
+    step(0, 's:1', 'suspected'),
+    step(60_000, 's:2', 'suspected'),
+    step(60_100, 's:1', 'switched'),
+  ];
+  expect(failoversOf(steps)).toMatchObject([{ totalMs: 60_100 }]);
+});

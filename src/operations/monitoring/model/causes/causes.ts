@@ -26,7 +26,13 @@ export function rootsIn(
  */
 export function causesOf(drafts: readonly Draft[], nameOf: (address: string) => string): Cause[] {
   const rankOf = ({ code, isAbsence, explains }: Draft): number =>
-    code === 'data-differ' && explains ? -1 : isAbsence === true ? 0 : explains ? 1 : 2;
+    (code === 'data-differ' || code === 'split-brain') && explains
+      ? -1
+      : isAbsence === true
+        ? 0
+        : explains
+          ? 1
+          : 2;
   return drafts
     .toSorted(
       (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || rankOf(a) - rankOf(b),

@@ -12,7 +12,11 @@ export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]
   const readings = [...scene.readings.byAddress.values()];
   if (readings.length > 0 && readings.every(({ problem }) => problem?.isUnresolved === true))
     return 'DNS is unavailable, so this machine cannot check whether clients are served.';
-  if (scene.groups.length === 0 && readings.every(({ answer }) => answer === null))
+  // Instances that refuse connections are known to serve nobody, but silence may be this machine's own problem.
+  const isKnown =
+    scene.groups.length > 0 &&
+    (scene.shell.isManaged || readings.every(({ problem }) => problem?.kind !== 'silent'));
+  if (!isKnown && readings.every(({ answer }) => answer === null))
     return 'Nothing could be read, so it is unknown whether clients are served.';
   return health === 'down' ? outage(scene) : service(scene, causes);
 }
@@ -22,6 +26,10 @@ function outage(scene: Scene): string {
   const stopped = groups.filter(({ verdict }) => verdict.outage !== null);
   const isCluster = readings.mode === 'cluster';
   if (stopped.length === 0) {
+    if (topology.sentinels.length > 0 && topology.sentinels.every(({ isAlive }) => !isAlive)) {
+      const running = enumerated(groups.map(({ master }) => master.name));
+      return `Clients that need the sentinels find no master, although ${running} ${groups.length === 1 ? 'is' : 'are'} running.`;
+    }
     return topology.uncovered.length > 0
       ? 'Some slots accept no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
@@ -58,7 +66,7 @@ function outage(scene: Scene): string {
       ? ` until ${enumerated(successors)} ${successors.length === 1 ? 'has' : 'have'} taken over`
       : '';
   return isWhole
-    ? `The ${isCluster ? 'cluster' : 'group'} accepts no writes${until}.`
+    ? `The ${isCluster ? 'cluster' : readings.mode === 'standalone' ? 'server' : 'group'} accepts no writes${until}.`
     : `No writes are possible${where}${until}.`;
 }
 
@@ -77,6 +85,7 @@ export function availability({ readings, groups }: Scene): string {
 
 function service(scene: Scene, causes: readonly Cause[]): string {
   const { groups, readings } = scene;
+  if (groups.length === 0) return 'It is unknown whether clients can write.';
   const serves = availability(scene);
   const unknown = groups.filter(({ master }) => master.answer === null);
   const isOne = readings.mode !== 'cluster' && groups.length === 1;
@@ -85,6 +94,10 @@ function service(scene: Scene, causes: readonly Cause[]): string {
     return `The master${whereOf(unknown)} is running, but it is unknown whether it accepts writes.`;
   if (causes.some(({ codes }) => codes.includes('wrong-master')))
     return 'Not all clients are sent to the right master.';
+  if (causes.some(({ codes }) => codes.includes('split-brain')))
+    return 'Their data diverge, and one side will lose its writes.';
+  if (readings.mode === 'standalone')
+    return `${isOne ? 'It is' : 'The masters are'} available, but it is unknown whether anything would fail over.`;
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length === 0)
     return causes.some(({ codes }) => codes.includes('data-differ'))

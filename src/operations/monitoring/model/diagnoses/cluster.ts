@@ -60,6 +60,8 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       explains: [
         ...effectsAt([node], 'unreachable-address', 'disagreement'),
         ...groupsThatNeed(node, scene).flatMap(failoverEffects),
+        // A master that is cut off does not reach the others either.
+        ...effectsAt(node.info.get('cluster_state') === 'fail' ? [node] : [], 'master-down'),
       ],
     };
   }

@@ -10,10 +10,12 @@ import { lostHistories } from './lost-history.js';
 import { REPLICATION_DIAGNOSES } from './replication.js';
 import { SENTINEL_FILE_DIAGNOSES } from './sentinel-files.js';
 import { SENTINEL_LOGIN_DIAGNOSES } from './sentinel-logins.js';
+import { stuckFailovers } from './stuck-failovers.js';
 
 export const DIAGNOSES: readonly Rule[] = [
   lostHistories,
   ...GUARD_BLOCKS,
+  stuckFailovers,
   ...SENTINEL_FILE_DIAGNOSES,
   ...SENTINEL_LOGIN_DIAGNOSES,
   ...REPLICATION_DIAGNOSES,

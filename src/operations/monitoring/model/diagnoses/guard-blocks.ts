@@ -99,7 +99,7 @@ interface PromotionBlock {
   readonly words: readonly string[];
 }
 
-function promotionBlock(replica: Candidate, group: Group): PromotionBlock | null {
+export function promotionBlock(replica: Candidate, group: Group): PromotionBlock | null {
   const held = holdOf(replica, group);
   if (held !== undefined && (replica.facts.priority !== 0 || lacksDataset(replica))) {
     const words = ['SENTINEL', 'FAILOVER', group.name, 'ACCEPT-LOSS'];
@@ -145,7 +145,7 @@ function* serversAhead(scene: Scene): Iterable<Observation> {
           ),
         ],
         commands: joinSteps('Copy the keys that you need to the master.', replica, master, scene.shell),
-        explains: effectsAt([replica], 'disagreement'),
+        explains: effectsAt([replica], 'disagreement', 'split-brain'),
       };
     }
   }

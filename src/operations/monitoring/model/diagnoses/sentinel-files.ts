@@ -168,7 +168,12 @@ function* rivalMasters(scene: Scene): Iterable<Observation> {
       ],
       explains: [
         ...failoverEffects(group),
-        ...effectsAt([...serversOf(group), ...group.voters], 'disagreement', 'broken-replication'),
+        ...effectsAt(
+          [...serversOf(group), ...group.voters],
+          'disagreement',
+          'broken-replication',
+          'split-brain',
+        ),
       ],
     };
   }

@@ -7,7 +7,7 @@ import type { Group, Peer } from '../topology.js';
 export type JudgedGroup = Scene['groups'][number];
 
 export function sentinelGroups({ groups }: Scene): JudgedGroup[] {
-  return groups.filter(({ electors }) => electors === 'sentinels');
+  return groups.filter((group) => group.electors === 'sentinels' && watchersOf(group).length > 0);
 }
 
 /** The sentinels that answer, and monitor a master of this name. */

@@ -33,17 +33,9 @@ const RIGHTS_OF_THIS_PROGRAM = [
 const RIGHTS_OF_SENTINELS = ['+info', '+multi', '+exec', '+slaveof', '+config|rewrite', '+client|kill'];
 
 function* risks({ groups, shell }: Scene): Iterable<Observation> {
-  for (const { code, title, text, members, fix, causedBy } of groups.flatMap((group) => group.risks)) {
+  for (const { text, members, fix, ...risk } of groups.flatMap((group) => group.risks)) {
     const reason = `${capitalized(text)}.`;
-    yield {
-      code,
-      severity: 'at-risk',
-      title,
-      members: addressesOf(members),
-      reason,
-      commands: fix(shell),
-      causedBy,
-    };
+    yield { ...risk, severity: 'at-risk', members: addressesOf(members), reason, commands: fix(shell) };
   }
 }
 

@@ -1,5 +1,8 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
+import { isNumericAddress } from '../../../../base/platform/numeric-address.js';
+import { partsOf } from '../../../../client/reply-text.js';
 import { capitalized, listed } from '../../../../base/text/format.js';
+import { isSignOfLife } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, inWords, type Step } from '../advice/step.js';
@@ -21,23 +24,37 @@ import {
   type Scene,
 } from './rule.js';
 
-export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
+export const OUTAGE_RULES: readonly Rule[] = [noAnswer, silentSeeds, masterDown];
+export const FAILOVER_RULES: readonly Rule[] = [...OUTAGE_RULES, uncoveredSlots, noSuccessor, openSlots];
 
 function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> {
   const { seeds, byAddress, names, mode } = readings;
-  const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
+  const hasSentinels = mode === 'sentinel' && !shell.isManaged;
+  const isSilent = hasSentinels
+    ? topology.sentinels.every(({ answer }) => answer === null)
+    : topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
     const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
-    const subject = mode === 'cluster' ? 'node' : shell.isManaged ? 'server' : 'sentinel';
-    const denial = problems.find(({ kind }) => kind === 'denied');
-    if (denial !== undefined && !shell.isManaged) {
+    const subject = mode === 'cluster' ? 'node' : hasSentinels ? 'sentinel' : 'server';
+    const replying = seeds.flatMap((seed) => {
+      const problem = byAddress.get(seed)?.problem;
+      return problem && (isSignOfLife(problem) || problem.kind === 'unexpected') ? { seed, problem } : [];
+    });
+    if (replying.length > 0 && !shell.isManaged) {
       // It runs, so nothing shows an outage.
-      yield {
-        code: 'unchecked',
-        severity: 'at-risk',
-        members: seeds,
-        ...describeDenial(denial, subject === 'sentinel'),
-      };
+      for (const { seed, problem } of replying)
+        yield {
+          code: 'unchecked',
+          severity: 'at-risk',
+          members: [seed],
+          ...(problem.kind === 'denied'
+            ? describeDenial(problem, subject === 'sentinel')
+            : {
+                title: 'An instance answers, but cannot be read',
+                reason: `${capitalized(problem.text)}.`,
+                commands: [],
+              }),
+        };
       return;
     }
     const isStopped = shell.isManaged && problems.every(({ kind }) => kind === 'refused');
@@ -54,7 +71,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       commands: isStopped
         ? seeds.map((address) => shell.start({ address }, 'server'))
         : seeds.map((address) => inWords(step, shell.at({ address }, 'PING'))),
-      causedBy: isStopped ? [{ address: null, codes: ['member-down'] }] : [],
+      causedBy: isStopped || topology.sentinels.length > 0 ? [{ address: null, codes: ['member-down'] }] : [],
     };
     return;
   }
@@ -74,6 +91,26 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       ),
     ],
   };
+}
+
+/** A given address that no other finding mentions. A host name may be that of an instance which is known to be down. */
+function* silentSeeds({ readings: { seeds, byAddress }, topology, shell }: Scene): Iterable<Observation> {
+  const known = [...allServers(topology), ...topology.sentinels];
+  if (shell.isManaged || known.length === 0) return;
+  const silent = known.filter(({ answer }) => answer === null).map(({ address }) => partsOf(address).port);
+  for (const seed of seeds) {
+    const problem = byAddress.get(seed)?.problem;
+    if (!problem || known.some(({ address }) => address === seed)) continue;
+    if (!isNumericAddress(partsOf(seed).host) && silent.includes(partsOf(seed).port)) continue;
+    yield {
+      code: 'no-answer',
+      severity: 'advice',
+      title: 'A given address cannot be read',
+      members: [seed],
+      reason: `${describeAbsence(problem)} No other instance names that address.`,
+      commands: [],
+    };
+  }
 }
 
 function* masterDown(scene: Scene): Iterable<Observation> {
@@ -163,7 +200,7 @@ function* uncoveredSlots(scene: Scene): Iterable<Observation> {
 function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation> {
   // A master of a cluster that was replaced belongs to no shard until it returns.
   const replaced = topology.spares.flatMap(({ server, role }) =>
-    role === 'master' && !server.isAlive ? [server] : [],
+    role === 'master' && (!server.isAlive || server.isSuspected) ? [server] : [],
   );
   // Nor does a replica that has died before its master was replaced.
   const absent = topology.spares.flatMap(({ server }) => (server.isAlive ? [] : server));

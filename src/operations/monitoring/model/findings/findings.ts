@@ -7,12 +7,13 @@ import { CLIENT_RULES } from './client-rules.js';
 import { differentClocks } from './different-clocks.js';
 import { differentData } from './different-data.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
-import { FAILOVER_RULES } from './failover-rules.js';
+import { FAILOVER_RULES, OUTAGE_RULES } from './failover-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
 import { oldReleases } from './old-releases.js';
 import type { Observation, Rule } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { smallDisks } from './small-disks.js';
+import { withoutSentinels } from './standalone-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
 
 /** The rules that hold for any instances. */
@@ -32,6 +33,19 @@ export const COMMON_RULES: readonly Rule[] = [
 
 /** The members of `vedette serve` have their own rules for these findings. */
 export const MANUAL_RULES: readonly Rule[] = [differentData, oldReleases];
+
+/** The rules that need no voters. */
+export const STANDALONE_RULES: readonly Rule[] = [
+  withoutSentinels,
+  ...OUTAGE_RULES,
+  ...CLIENT_RULES,
+  ...MEMBER_RULES,
+  ...CERTIFICATE_RULES,
+  smallDisks,
+  failedMigration,
+  incompleteRestore,
+  differentData,
+];
 
 export function findingsFrom(observations: readonly Observation[]): Finding[] {
   return joined(observations).map(({ code, severity, title, members, reason, commands }) => ({

@@ -1,9 +1,9 @@
 /** Findings about single instances: down, not reachable, of another opinion. */
 import { addressIn, partsOf } from '../../../../client/reply-text.js';
-import type { Problem } from '../../reading/reading.js';
+import type { Answer, Problem } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
-import { advice, type Step } from '../advice/step.js';
+import { advice, line, type Step } from '../advice/step.js';
 import { answers } from '../facts/fact.js';
 import { replicationLink } from '../facts/links.js';
 import { hasLostData } from '../guards.js';
@@ -15,6 +15,7 @@ import {
   allServers,
   blame,
   blameFaulty,
+  serversOf,
   type Blame,
   type Observation,
   type Rule,
@@ -93,22 +94,8 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
       ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']
       : ['CONFIG', 'SET', `${serverPrefix}-ip`];
     if (problem?.kind === 'denied') {
-      const isOdd =
-        problem.denial === 'password' &&
-        !isSentinel &&
-        allServers(topology).some(({ answer }) => answer !== null);
-      yield {
-        ...common,
-        code: 'no-access',
-        ...describeDenial(problem, isSentinel),
-        ...(isOdd && {
-          title: 'A server has another password than the others',
-          reason: 'It refuses the login of this command, which the others accept.',
-          commands: [
-            shell.set(member, 'requirepass', { ...PASSWORD, meaning: 'the password of the others' }),
-          ],
-        }),
-      };
+      const ofPassword = problem.denial === 'password' && !isSentinel ? describeLogin(member, scene) : null;
+      yield { ...common, code: 'no-access', ...(ofPassword ?? describeDenial(problem, isSentinel)) };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
       // The diagnoses of the logins have the cause.
       continue;
@@ -143,6 +130,45 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
       };
     }
   }
+}
+
+/** Why a server refuses this program's password, if the other servers show more than that. */
+function describeLogin(
+  server: Peer,
+  { readings, topology, groups, shell }: Scene,
+): Pick<Observation, 'title' | 'reason' | 'commands'> | null {
+  // The masters of the same sentinels need not share a password.
+  const group =
+    readings.mode === 'cluster'
+      ? undefined
+      : groups.find((each) => serversOf(each).some((one) => one === server));
+  const accepting = (group === undefined ? allServers(topology) : serversOf(group)).filter(
+    ({ answer }) => answer !== null,
+  );
+  if (accepting.length === 0) {
+    if (group === undefined || groups.length === 1) return null;
+    return {
+      title: `This command has no login for the group ${group.name}`,
+      reason: 'None of its servers accepts the login.',
+      commands: [advice(`Check that group by itself, with --name ${line([group.name])} and its --password.`)],
+    };
+  }
+  if (accepting.some(({ answer }) => needsNoPassword(answer!)))
+    return {
+      title: 'A server needs a password, and others of its group do not',
+      reason: 'Clients need the same login at every server that can become the master.',
+      commands: [advice('Give all of them that password, and give it to this command with --password.')],
+    };
+  return {
+    title: 'A server has another password than the others',
+    reason: 'It refuses the login of this command, which the others accept.',
+    commands: [shell.set(server, 'requirepass', { ...PASSWORD, meaning: 'the password of the others' })],
+  };
+}
+
+function needsNoPassword({ checks, settings }: Answer): boolean {
+  const user = checks.rights?.users?.get('default');
+  return checks.rights?.users ? user?.needsPassword === false : settings.get('requirepass') === '';
 }
 
 function describeUnreachable({ problem, answer, isSuspected }: Peer): Pick<Observation, 'title' | 'reason'> {

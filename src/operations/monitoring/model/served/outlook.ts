@@ -26,6 +26,7 @@ function tolerance(scene: GroupScene, causes: readonly Cause[]): string | null {
   const { groups, members, group } = scene;
   const serves = availability(scene);
   const has = (code: Cause['codes'][number]): boolean => causes.some(({ codes }) => codes.includes(code));
+  if (has('split-brain')) return null;
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length > 0) {
     const isBlocked = endangered.some(({ verdict }) => verdict.obstacle !== null);
@@ -47,7 +48,9 @@ function tolerance(scene: GroupScene, causes: readonly Cause[]): string | null {
   const risks = causes.filter(
     ({ severity, codes }) => severity === 'at-risk' && codes.join() !== 'majority-in-one-zone',
   );
-  if (risks.length > 0) return `${serves}, but may not survive another failure.`;
+  if (risks.some(({ codes }) => codes.join() !== 'old-backup'))
+    return `${serves}, but may not survive another failure.`;
+  if (risks.length > 0) return `${serves}, but its latest writes could not be restored.`;
   return `${serves}, and can tolerate the loss of ${members.absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(scene)}.`;
 }
 

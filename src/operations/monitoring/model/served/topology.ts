@@ -55,6 +55,7 @@ function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
     return {
       ...each,
       master,
+      claimants: each.claimants?.map((one) => server(one)),
       replicas: each.replicas.map((one) => server(one, `a lost replica of ${shard}`)),
     };
   });

@@ -10,7 +10,7 @@ import { GroupView } from '../../../../../member/decisions/group-view.js';
 import { isWithheld } from '../../../../../member/model/dataset.js';
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import { advice } from '../../advice/step.js';
-import { backupStatus, OLD_BACKUP_MS } from '../../backup.js';
+import { backupStatus, OLD_BACKUP_MS, STOPPED_BACKUP_MS } from '../../backup.js';
 import { consistencyOf } from '../../consistency.js';
 import { differenceIn } from '../../findings/different-data.js';
 import type { BackupStatus } from '../../status.js';
@@ -77,10 +77,11 @@ const oldBackup: GroupRule = function* (scene) {
     (backup.ageMs === null ? backup.problem === null : backup.ageMs < OLD_BACKUP_MS)
   )
     return;
+  const hasStopped = backup.problem !== null || (backup.ageMs ?? 0) > STOPPED_BACKUP_MS;
   yield {
     code: 'old-backup',
-    severity: 'advice',
-    title: 'The backup lacks the latest writes',
+    severity: hasStopped ? 'at-risk' : 'advice',
+    title: backup.problem === null ? 'The backup lacks the latest writes' : 'The backup has stopped',
     members: [],
     reason: backup.problem ?? "It may be taking a snapshot. See the members' logs for details.",
     commands: [],

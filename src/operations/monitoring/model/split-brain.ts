@@ -1,0 +1,60 @@
+/** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
+import { enumerated } from '../../../base/text/format.js';
+import { partsOf } from '../../../client/reply-text.js';
+import type { Shell } from './advice/shell.js';
+import { advice, type Step } from './advice/step.js';
+import { acceptsWrites } from './facts/fact.js';
+import { effectsAt, failoverEffects } from './findings/rule.js';
+import type { Risk } from './risks.js';
+import { viewOf } from './sentinel-views.js';
+import type { Group, Server } from './topology.js';
+import { lacksReplicas } from './writes.js';
+
+export function* splitBrain(group: Group): Iterable<Risk> {
+  const { name, master, replicas, claimants = [], voters } = group;
+  const rivals = [...replicas, ...claimants].filter(mayAcceptWrites);
+  if (rivals.length === 0 || !mayAcceptWrites(master)) return;
+  const members = [...rivals, master];
+  const evidence = members.map(acceptsWrites);
+  const state = evidence.every(({ value }) => value === true)
+    ? 'are masters and accept writes'
+    : 'are masters';
+  const misled = voters.filter((voter) =>
+    rivals.some(({ address }) => address === viewOf(voter, name)?.master),
+  );
+  const senders = misled.length === 0 ? '' : `, and clients that ask ${namesOf(misled)} are sent there`;
+  yield {
+    code: 'split-brain',
+    title: `Split brain: ${namesOf(members)} ${state}`,
+    text: `the group has chosen ${master.name}, so the writes that only ${namesOf(rivals)} ${rivals.length === 1 ? 'has' : 'have'} will be lost when it heals${senders}`,
+    members,
+    evidence,
+    fix: (shell) => rivals.flatMap((rival) => rescueSteps(rival, group, shell)),
+    explains: [
+      ...effectsAt([...rivals, ...misled], 'disagreement', 'broken-replication'),
+      ...failoverEffects(group),
+      ...effectsAt([master], 'no-replica'),
+    ],
+  };
+}
+
+/** Without a trial write, a master counts unless its INFO shows that it refuses. A durable one needs replicas to acknowledge a write. */
+function mayAcceptWrites(server: Server): boolean {
+  const { answer, info } = server;
+  if (answer === null || acceptsWrites(server).value === false) return false;
+  return !lacksReplicas(server) && info.get('cluster_state') !== 'fail' && info.get('loading') !== '1';
+}
+
+function rescueSteps(rival: Server, { master, electors }: Group, shell: Shell): Step[] {
+  const { host, port } = partsOf(master.address);
+  const rescue = advice(
+    `Before you repair the network, stop the clients of ${rival.name}, and copy the data that you need from it, for example with BGSAVE.`,
+  );
+  if (electors !== 'sentinels') return [rescue];
+  const warning = `To end its writes now, let it follow ${master.name}. That loses every key that only ${rival.name} has:`;
+  return [rescue, ...shell.discard(warning, rival, 'REPLICAOF', host, port)];
+}
+
+function namesOf(instances: readonly { readonly name: string }[]): string {
+  return enumerated(instances.map(({ name }) => name));
+}
