@@ -144,11 +144,14 @@ function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number
   return times.sort((a, b) => a - b).at(0) ?? null;
 }
 
-/** A failover and a reset make a sentinel count anew too. Then it lacks the server's id until the server answers. */
+/** A sentinel counts anew after its start, a failover or a reset, and lacks a server's id until that answers. Its file has the ids of sentinels. */
 function contactsIn(opinions: readonly Opinion[], clockShiftMs: number): number[] {
   return opinions.flatMap(({ fields, answer }) => {
     const heardMs = answer.atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
-    return fields.get('runid') !== '' && isAfterStart(answer, heardMs) ? heardMs + clockShiftMs : [];
+    const isReal = flagsOf(fields).includes('sentinel')
+      ? isAfterStart(answer, heardMs)
+      : fields.get('runid') !== '';
+    return isReal && Number.isFinite(heardMs) ? heardMs + clockShiftMs : [];
   });
 }
 

@@ -58,7 +58,6 @@ test.each([
 
 test('each of two deaths has its own time', async () => {
   const world = formed();
-  world.advance(5000);
   world.kill('c');
   world.advance(60_000);
   after(world, () => world.kill('b'));

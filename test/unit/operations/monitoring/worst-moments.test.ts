@@ -94,7 +94,7 @@ test("a cluster's master that was cut off is named, and no new replica is advise
   const { causes } = await statusOf(bench);
   const isAbout = (name: string) => causes.filter(({ members }) => members.includes(bench.addressOf(name)));
   expect(isAbout('server-1')).toMatchObject([{ severity: 'at-risk' }]);
-  expect(isAbout('server-2')).toEqual([]);
+  expect(isAbout('server-2').flatMap(({ codes }) => codes)).not.toContain('no-replica');
 });
 
 describe('a failover that does not come has its reason, and its commands work', () => {

@@ -1,6 +1,6 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { isNumericAddress } from '../../../../base/platform/numeric-address.js';
-import { partsOf } from '../../../../client/reply-text.js';
+import { numberIn, partsOf } from '../../../../client/reply-text.js';
 import { capitalized, listed } from '../../../../base/text/format.js';
 import { isSignOfLife } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
@@ -205,7 +205,9 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
   // Nor does a replica that has died before its master was replaced.
   const absent = topology.spares.flatMap(({ server }) => (server.isAlive ? [] : server));
   const lacking = groups.filter(({ replicaObstacle }) => replicaObstacle !== null);
-  const ofReplaced = lacking.length <= replaced.length ? blameFaulty(replaced) : [];
+  // Other masters may never have had a replica.
+  const promoted = lacking.filter(({ master }) => (numberIn(master.info, 'second_repl_offset') ?? -1) >= 0);
+  const successors = [lacking, promoted].find(({ length }) => length <= replaced.length) ?? [];
   for (const group of groups) {
     const { master, replicas, replicaObstacle } = group;
     if (replicaObstacle === null) continue;
@@ -218,7 +220,7 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
         title: 'A master has no replica',
         reason,
         commands: [shell.addReplica(master)],
-        causedBy: ofReplaced,
+        causedBy: successors.includes(group) ? blameFaulty(replaced) : [],
       };
       continue;
     }
