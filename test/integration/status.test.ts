@@ -46,7 +46,7 @@ test('a healthy group gets advice and status 0, and the named replica takes over
   expect((await topology.waitForFailover()).port).toBe(replicas[1].port);
   await finds(args, 'member-down', 0, /vedette-server/);
   await master.restart();
-  await finds(args, 'disagreement', 0, new RegExp(`REPLICAOF 127.0.0.1 ${replicas[1].port}`));
+  await finds(args, 'split-brain', 1, new RegExp(`REPLICAOF 127.0.0.1 ${replicas[1].port}`));
 });
 
 test('settings, passwords, the backlog and announced addresses', async () => {

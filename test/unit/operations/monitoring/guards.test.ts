@@ -254,6 +254,8 @@ describe('the warnings about an empty restart', () => {
     expect(finding?.commands[0].split('CONFIG SET ')[1] ?? null).toBe(setting);
     for (const name of ['sentinel-2', 'sentinel-3', 'server-1']) bench.world.kill(name);
     bench.world.advance(3000);
-    expect(effectsIn(await statusOf(bench)).includes('discards')).toBe(setting !== null);
+    const status = await statusOf(bench);
+    const causes = status.causes.filter(({ isAbsence }) => isAbsence);
+    expect(effectsIn({ ...status, causes }).includes('discards')).toBe(setting !== null);
   });
 });
