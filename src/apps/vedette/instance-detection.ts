@@ -1,4 +1,5 @@
 /** Recognizes a sentinel, a server or a cluster node whose address was given in place of a member. */
+import { codeOf } from '../../base/platform/system-errors.js';
 import { isError } from '../../base/platform/is-error.js';
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
@@ -36,6 +37,8 @@ function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: n
 
 /** With these replies a server refuses this program, and does not tell what it is. */
 const REFUSAL = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|BUSY|ERR max number of clients|ERR unknown command)/;
+/** A server that has reached maxclients resets the connection, which can discard its reply. */
+const CLOSED_BY_SERVER = ['CLOSED', 'ECONNRESET', 'EPIPE'];
 
 /**
  * The kind of a server: the mode of one that `vedette serve` does not run, `managed` for a member's server itself, or `proxy`
@@ -46,7 +49,7 @@ export async function serverKind(
   address: HostAndPort,
   credentials: Credentials,
   timeoutMs: number,
-): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | null> {
+): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | 'closing' | null> {
   const options = {
     ...credentials,
     isOptional: true as const,
@@ -63,7 +66,10 @@ export async function serverKind(
   // Before Redis 7 the command takes one section.
   const reply = first instanceof ReplyError && first.code === 'ERR' ? await ask() : first;
   connection.close();
-  if (isError(reply)) return REFUSAL.test(reasonOf(reply)) ? 'refusing' : null;
+  if (isError(reply)) {
+    if (REFUSAL.test(reasonOf(reply))) return 'refusing';
+    return CLOSED_BY_SERVER.includes(codeOf(reply)) ? 'closing' : null;
+  }
   const info = infoFields(reply);
   if (info.size === 0) return null;
   if (info.has(REVISION_SECTION)) return info.get('tcp_port') === String(address.port) ? 'managed' : 'proxy';

@@ -104,7 +104,9 @@ export async function accessByAddress(
     (mode, index) => (mode === 'standalone' || mode === 'refusing') && addresses[index].port === SERVER_PORT,
   );
   if (isUsualServer && (await areSentinels(sentinels))) return accessToSeeds(platform, flags, sentinels);
-  if (modes.includes('standalone') || modes.includes('refusing')) {
+  // A forwarded port of a dead member closes connections too, so only a command that ends at once takes it for a server.
+  const mayBeFull = absentMember === 'show' && modes.includes('closing');
+  if (modes.includes('standalone') || modes.includes('refusing') || mayBeFull) {
     const direct = accessToSeeds(platform, flags, addresses);
     return { ...direct, target: { ...direct.target, mode: 'standalone' } };
   }

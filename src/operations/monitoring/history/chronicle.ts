@@ -79,12 +79,14 @@ function textOf({ event, replica, text }: Step, names: Names): string {
   return name === replica || !template ? text : template.replace('{member}', () => name);
 }
 
-function namesIn({ mode, group }: Readings, { members, groups }: Status): Names {
+function namesIn({ mode, group, byAddress: readings }: Readings, { members, groups }: Status): Names {
   const byAddress = new Map(members.map((member) => [member.address, member]));
   return {
     // A former member is in no topology any more.
     instance: (address) =>
-      byAddress.get(address)?.name ?? group?.nameAt(partsOf(address), 'server') ?? address,
+      byAddress.get(address)?.name ??
+      group?.nameAt(partsOf(address), readings.get(address)?.kind === 'sentinel' ? 'sentinel' : 'server') ??
+      address,
     group: (steps) => {
       if (mode !== 'cluster') return steps.find(({ name }) => name !== '')?.name ?? null;
       // Nodes know a master by its id, which says nothing to people.

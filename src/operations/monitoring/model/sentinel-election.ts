@@ -16,7 +16,7 @@ import {
 import { holdAt } from './guards.js';
 import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
 import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
-import { acknowledgementsAt, refusesPing } from './writes.js';
+import { acknowledgementsAt, hasFailedDisk, refusesPing } from './writes.js';
 
 /** Vedette's sentinels send the order alone if a server refuses the rest of the transaction. */
 const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
@@ -250,6 +250,8 @@ export function orderCheck(sentinel: Peer, name: string, replica: Candidate): Ch
     if (own === undefined && !(hasHidden && replica.info.get('replica_announced') === '0'))
       return { code: 'no-answer', reason: 'the sentinel does not know it' };
   } else if (!isReached(own === undefined ? fields : withoutSubscription(fields))) {
+    if (hasFailedDisk(replica))
+      return { code: 'no-answer', reason: 'it replies MISCONF, because it cannot save to its disk' };
     return isPingRefused(fields) && !refusesPing(replica)
       ? { code: 'login-refused', reason: 'it refuses the password of the sentinel' }
       : { code: 'no-answer', reason: 'the sentinel does not reach it' };

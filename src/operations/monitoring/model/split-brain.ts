@@ -1,6 +1,7 @@
 /** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
 import { enumerated } from '../../../base/text/format.js';
 import { partsOf } from '../../../client/reply-text.js';
+import { isSignOfLife } from '../reading/reading.js';
 import type { Shell } from './advice/shell.js';
 import { advice, type Step } from './advice/step.js';
 import { acceptsWrites } from './facts/fact.js';
@@ -40,8 +41,12 @@ export function* splitBrain(group: Group): Iterable<Risk> {
 
 /** Without a trial write, a master counts unless its INFO shows that it refuses. A durable one needs replicas to acknowledge a write. */
 function mayAcceptWrites(server: Server): boolean {
-  const { answer, info } = server;
-  if (answer === null || acceptsWrites(server).value === false) return false;
+  const { answer, info, problem } = server;
+  // One that refuses this program may serve the clients that it has. The sentinels tell its role.
+  if (answer === null)
+    return isSignOfLife(problem) && info.get('role') === 'master' && !info.has('durable_state');
+  // At maxmemory it still accepts the writes that remove data.
+  if (acceptsWrites(server).value === false && answer.write?.code !== 'OOM') return false;
   return !lacksReplicas(server) && info.get('cluster_state') !== 'fail' && info.get('loading') !== '1';
 }
 

@@ -176,6 +176,15 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
     : refusal('The setting maxmemory', cause, fix);
 }
 
+/** Whether the error counters of a server show that it has refused no login and no command. */
+export function hasRefusedNobody({ answer }: Server): boolean {
+  const codes = ['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED'];
+  return (
+    answer?.info.has('total_error_replies') === true &&
+    !codes.some((code) => answer.info.has(`errorstat_${code}`))
+  );
+}
+
 /** In these states a server replies to the PING of sentinels with an error, whatever their password is. */
 export function refusesPing(server: Server): boolean {
   const { info } = server;
@@ -215,7 +224,7 @@ function replicasToWrite(server: Server): number {
     : (numberSetting(server, 'min-replicas-to-write') ?? 0);
 }
 
-function hasFailedDisk(server: Server): boolean {
+export function hasFailedDisk(server: Server): boolean {
   const { info } = server;
   const stopsOnError =
     settingOf(server, 'stop-writes-on-bgsave-error') === 'yes' && settingOf(server, 'save') !== '';

@@ -70,6 +70,18 @@ describe('two masters that accept writes', () => {
     expect(metrics).toContain(`vedette_survives_one_failure{name="${NAME}"} 0`);
   });
 
+  test.each([
+    ['maxmemory', 1],
+    ['maxclients', 1],
+  ])('stay a split brain when the former one reaches %s', async (setting, value) => {
+    const bench = started();
+    bench.call('server-3', 'REPLICAOF', 'NO', 'ONE');
+    bench.call('server-3', 'ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
+    bench.world.advance(12_000);
+    bench.call('server-3', 'CONFIG', 'SET', setting, value);
+    expect(flat(await statusOf(bench))).toMatch(/^AT RISK: .*Split brain: /);
+  });
+
   test('are no split brain if the former one refuses writes', async () => {
     const bench = started();
     bench.call('server-1', 'CONFIG', 'SET', 'min-replicas-to-write', 1, 'min-replicas-max-lag', 2);
@@ -211,6 +223,13 @@ test('every address that was tried is named', async () => {
   for (const name of bench.voters) bench.world.kill(name);
   const [headline] = headlineOf(await statusOf(bench), 0);
   expect(bench.voters.filter((name) => !headline.includes(bench.addressOf(name)))).toEqual([]);
+});
+
+test('a wrong --name gets the names that the sentinels have', async () => {
+  const bench = started();
+  expect(flat(await statusOf(bench, { ...bench.targetOf(), name: 'typo' }))).toContain(
+    `The sentinels monitor ${NAME}.`,
+  );
 });
 
 test('a group with its own password gets no advice that removes it', async () => {

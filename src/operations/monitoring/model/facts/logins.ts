@@ -2,7 +2,7 @@
 import { addressIn } from '../../../../client/reply-text.js';
 import { fieldsFor, isPingRefused, isReached, unverifiedSentinels, viewOf } from '../sentinel-views.js';
 import { settingOf, type Group, type Peer, type Server } from '../topology.js';
-import { refusesPing } from '../writes.js';
+import { hasRefusedNobody, refusesPing } from '../writes.js';
 import { fact, type Fact } from './fact.js';
 
 /** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
@@ -43,7 +43,10 @@ export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group,
         isPingRefused(each) && replicas.some((one) => one.address === addressIn(each) && !refusesPing(one)),
     );
   const mayHaveLackedReplicas = server === master && master.info.has('durable_state') && !isRefusedElsewhere;
-  const hasOtherReason = refusesPing(server) || (server.answer === null && server.problem?.kind !== 'denied');
+  const hasOtherReason =
+    refusesPing(server) ||
+    hasRefusedNobody(server) ||
+    (server.answer === null && server.problem?.kind !== 'denied');
   return isPingRefused(fields, mayHaveLackedReplicas ? MAX_ELECTION_MS : undefined) && !hasOtherReason
     ? fact(sentinel, claim, false, 'the sentinel gets only errors for PING')
     : fact(sentinel, claim, null, 'the sentinel gets no reply that shows it');

@@ -10,7 +10,7 @@ import { sentinelLogin } from '../facts/logins.js';
 import { canLogIn, fileProblem, linkCheck } from '../election.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
-import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
+import { demandsTooManyReplicas, hasFailedDisk, lacksReplicas } from '../writes.js';
 import { isOverloaded, relieve } from './client-rules.js';
 import { mendOrders } from './evidence-rules.js';
 import { describeAbsence, describeDenial, RESUME } from './member-rules.js';
@@ -78,13 +78,22 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
   const unknown = names.filter((name) => !topology.groups.some((group) => group.name === name));
   if (topology.sentinels.length === 0 || (names.length > 0 && unknown.length === 0)) return;
   const [sentinel] = topology.sentinels;
+  const others = [
+    ...new Set(topology.sentinels.flatMap(({ answer }) => answer?.masters.map(({ name }) => name) ?? [])),
+  ];
   yield {
     code: 'no-answer',
     severity: 'down',
     title: `No sentinel monitors ${unknown.length === 0 ? 'a master' : listed(unknown)}`,
     members: [sentinel.address],
-    reason: 'Clients that ask the sentinels find no master.',
+    reason:
+      others.length === 0
+        ? 'Clients that ask the sentinels find no master.'
+        : `Clients that ask for that name find no master. The sentinels monitor ${listed(others, others.length)}.`,
     commands: [
+      ...(others.length === 0
+        ? []
+        : [advice('Check --name first, because a master must have only one name.')]),
       inWords(
         'Give each sentinel the address of the master, with SENTINEL MONITOR.',
         shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM'),
@@ -168,12 +177,15 @@ function unblock(master: Server, replicas: readonly Server[], shell: Shell): Ste
       advice('Unless a switchover or a migration is running, end the pause:'),
       shell.unblock(master, 'CLIENT', 'UNPAUSE'),
     ];
-  if (master.answer?.write?.code === 'MISCONF')
-    return [
-      advice('Free space on its disk, or fix the permissions of its directory. Its log has the error.'),
-      shell.at(master, 'INFO', 'persistence'),
-    ];
+  if (master.answer?.write?.code === 'MISCONF') return repairDisk(master, shell);
   return [shell.at(master, 'INFO')];
+}
+
+function repairDisk(server: Server, shell: Shell): Step[] {
+  return [
+    advice('Free space on its disk, or fix the permissions of its directory. Its log has the error.'),
+    shell.at(server, 'INFO', 'persistence'),
+  ];
 }
 
 /** A node that does not answer may have the keys of a slot. */
@@ -204,7 +216,7 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
   );
   // Nor does a replica that has died before its master was replaced.
   const absent = topology.spares.flatMap(({ server }) => (server.isAlive ? [] : server));
-  const lacking = groups.filter(({ replicaObstacle }) => replicaObstacle !== null);
+  const lacking = groups.filter(({ replicas }) => replicas.length === 0);
   // Other masters may never have had a replica.
   const promoted = lacking.filter(({ master }) => (numberIn(master.info, 'second_repl_offset') ?? -1) >= 0);
   const successors = [lacking, promoted].find(({ length }) => length <= replaced.length) ?? [];
@@ -277,6 +289,7 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   const { limits, master } = group;
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
+  if (hasFailedDisk(replica) && !shell.isManaged) return repairDisk(replica, shell);
   // Such a replica needs its master. Without the master the operator can only give up the data.
   if (facts.isUnsynchronised === true) return [shell.at(replica, 'INFO', 'replication')];
   // These report the priority 0, whatever their setting is.
