@@ -1,35 +1,21 @@
 /** `vedette watch` and `vedette up --watch`: the commands of docs/reference/monitoring.md, health, metrics, access, and the page. */
 import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { get as getWithTls, type RequestOptions } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { chromium } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
 import type { Failover } from '../../src/operations/monitoring/history/failovers.js';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
-import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
+import { env, newPage, serve } from '../support/dashboard.js';
+import { shellBlocks, textOf } from '../support/documentation.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
 import { freeFirstPort, freePort, freePorts } from '../support/ports.js';
-import { needs, pathOf } from '../support/programs.js';
+import { needs } from '../support/programs.js';
 import { certificates } from '../support/tls-settings.js';
-
-const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
-
-/** Runs a command until the end of the test. Resolves to the address of its page. */
-async function serve(command: string): Promise<string> {
-  const child = spawn('sh', ['-c', `exec ${command}`], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-  const ended = once(child, 'exit');
-  onTestFinished(async () => void (child.kill() && (await ended)));
-  let output = '';
-  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  await expect.poll(() => output, WAIT).toMatch(/page +http.*\n/);
-  return /page +(\S+)/.exec(output)![1];
-}
 
 function statusOf(url: string, headers = {}): Promise<number | undefined> {
   return new Promise((resolve, reject) =>
@@ -64,6 +50,11 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   ];
   expect(await Promise.all(strangers.map((odd) => statusOf(url, { ...headers, ...odd })))).toEqual([
     401, 403, 403,
+  ]);
+  const fromOtherSite = (dest: string) =>
+    statusOf(`${url}status.json`, { ...headers, 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': dest });
+  expect(await Promise.all(['document', 'iframe', 'script', 'empty'].map(fromOtherSite))).toEqual([
+    200, 403, 403, 403,
   ]);
   expect((await fetch(`${url}lab/kill?member=${master}`, { method: 'POST', headers })).status).toBe(405);
 
@@ -169,11 +160,7 @@ test('a master is killed by its button, and each phase appears', async () => {
   const url = await serve(
     `vedette up sentinel --watch --proxy --proxy-port ${proxyPort} --replicas 1 --sentinels 1 --port ${port} --sentinel-port ${sentinelPort}`,
   );
-  const browser = await chromium.launch({ executablePath: pathOf('chromium')! });
-  onTestFinished(() => browser.close());
-  const page = await browser.newPage({ viewport: { width: 400, height: 800 } });
-  const errors: Error[] = [];
-  page.on('pageerror', (error) => errors.push(error));
+  const page = await newPage({ viewport: { width: 400, height: 800 } });
   await page.goto(url);
   await page.getByText('Start test writes').press('Enter');
   await page.getByText('Stop test writes').waitFor();
@@ -202,5 +189,4 @@ test('a master is killed by its button, and each phase appears', async () => {
   expect(load!.y + Number(await page.evaluate('scrollY')), 'the load is beside a long sidebar').toBeLessThan(
     5000,
   );
-  expect(errors).toEqual([]);
 });

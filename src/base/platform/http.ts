@@ -15,8 +15,8 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** A function makes an endless body. It gets `write`, and returns the function to call when the client has left. */
-  readonly body: string | Buffer | ((write: (text: string) => void) => () => void);
+  /** A function makes an endless body. It returns the function to call when the connection has closed. */
+  readonly body: string | Buffer | ((write: (text: string) => void, end: () => void) => () => void);
 }
 
 export interface HttpOptions {

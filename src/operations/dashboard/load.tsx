@@ -17,6 +17,7 @@ import {
   type Table,
 } from '../monitoring/load/load-text.js';
 import type { LargestKeys, Load, Memory, Waits } from '../monitoring/load/load.js';
+import { request } from './requests.js';
 
 const INTERVAL_MS = 2000;
 const FIRST_ROWS = 6;
@@ -24,7 +25,7 @@ const NEARLY_FULL = 0.9;
 const LABELLED_MS = [1, 10, 100, 1000, 10_000];
 
 async function fetchJson<Value>(path: string, method: string): Promise<Value> {
-  const response = await fetch(path, { method });
+  const response = await request(path, { method });
   if (!response.ok) throw new Error(await response.text());
   return (await response.json()) as Value;
 }
@@ -35,6 +36,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
   const [problem, setProblem] = useState('');
   useEffect(() => {
     let timer = 0;
+    let isShown = true;
     const refresh = async (): Promise<void> => {
       try {
         if (!document.hidden) setLoad(await fetchJson<Load>('load.json', 'GET'));
@@ -42,10 +44,13 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
       } catch (error) {
         setProblem(`These figures are stale: ${(error as Error).message}`);
       }
-      timer = window.setTimeout(() => void refresh(), INTERVAL_MS);
+      if (isShown) timer = window.setTimeout(() => void refresh(), INTERVAL_MS);
     };
     void refresh();
-    return () => window.clearTimeout(timer);
+    return () => {
+      isShown = false;
+      window.clearTimeout(timer);
+    };
   }, []);
   const search = (): void =>
     void fetchJson<LargestKeys>('largest-keys', 'POST').then(

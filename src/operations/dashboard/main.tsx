@@ -1,6 +1,6 @@
 /** The live page. It shows what the stream of events sends, and sets all text as text. */
 import { render } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
 import { consistencyText } from '../monitoring/model/consistency.js';
 import { describeFact, headlineOf, leadOf, paragraphsOf, shownMigration } from '../monitoring/headline.js';
@@ -8,8 +8,10 @@ import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 import { Failovers } from './failovers.js';
+import { LiveFeed } from './live-feed.js';
 import { Card, LoadCards } from './load.js';
 import { Load, Rates } from './rates.js';
+import { request } from './requests.js';
 import { ServedMembers } from './served-members.js';
 import { Topology } from './topology.js';
 
@@ -22,30 +24,40 @@ function Page() {
   const [lab, setLab] = useState<LabState | null>(null);
   const [commands, setCommands] = useState<readonly { x: number; y: number }[]>([]);
   const [problem, setProblem] = useState('');
-  useEffect(() => {
-    const events = new EventSource('events');
-    const on = <Value,>(name: string, take: (value: Value) => void) =>
-      events.addEventListener(name, ({ data }) => take(JSON.parse(data as string) as Value));
-    on('failovers', setFailovers);
-    on('lab', setLab);
-    on<Status>('status', (latest) => {
-      const y = (latest.served ?? latest.members).reduce(
-        (sum, { role, commandsPerSecond }) => sum + (role === 'master' ? (commandsPerSecond ?? 0) : 0),
-        0,
-      );
-      setStatus(latest);
-      setCommands((earlier) => [...earlier.slice(-KEPT_SAMPLES), { x: latest.timeMs, y }]);
-      document.title = `${LABELS[latest.health]} · Vedette`;
+  const [staleReason, setStaleReason] = useState<string | null>(null);
+  const [needsLogin, setNeedsLogin] = useState(false);
+  // Other effects wait for the next frame, and a background tab has none.
+  useLayoutEffect(() => {
+    const feed = new LiveFeed({
+      failovers: setFailovers,
+      lab: setLab,
+      status(latest) {
+        const y = (latest.served ?? latest.members).reduce(
+          (sum, { role, commandsPerSecond }) => sum + (role === 'master' ? (commandsPerSecond ?? 0) : 0),
+          0,
+        );
+        setStatus(latest);
+        setStaleReason(null);
+        setCommands((earlier) => [...earlier.slice(-KEPT_SAMPLES), { x: latest.timeMs, y }]);
+        showTitle(LABELS[latest.health]);
+      },
+      stale(reason) {
+        setStaleReason(reason);
+        showTitle('Stale');
+      },
+      loginRefused() {
+        setNeedsLogin(true);
+        showTitle('Log in');
+      },
     });
-    events.onopen = () => setProblem('');
-    events.onerror = () => setProblem('Disconnected from vedette. The dashboard shows the last known state.');
-    return () => events.close();
+    void feed.follow();
   }, []);
   const act = (action: string, member = ''): void =>
-    void fetch(`lab/${action}?member=${encodeURIComponent(member)}`, { method: 'POST' })
+    void request(`lab/${action}?member=${encodeURIComponent(member)}`, { method: 'POST' })
       .then(async (response) => setProblem(response.ok ? '' : await response.text()))
       .catch((error: Error) => setProblem(error.message));
-  if (status === null) return <p>{problem || 'Connecting …'}</p>;
+  if (needsLogin) return <Login />;
+  if (status === null) return <p>{staleReason} Connecting …</p>;
   const utcOffsetMs = -new Date(status.timeMs).getTimezoneOffset() * 60_000;
   const { served, health } = status;
   const warning = health === 'healthy' && leadOf(status) !== undefined ? ' with a warning' : '';
@@ -57,15 +69,19 @@ function Page() {
           {problem}
         </p>
       )}
-      <h1 class={`card ${status.health}`} aria-live="polite">
-        <span class="tone">{label}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
-      </h1>
-      <main>
+      {staleReason === null ? (
+        <h1 class={`card ${status.health}`} aria-live="polite">
+          <span class="tone">{label}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
+        </h1>
+      ) : (
+        <StaleNotice status={status} reason={staleReason} />
+      )}
+      <main class={staleReason === null ? undefined : 'stale'}>
         <div class="members">
           {served === undefined ? (
             <Topology status={status} lab={lab} act={act} />
           ) : (
-            <ServedMembers status={status} members={served} />
+            <ServedMembers status={status} members={served} lab={lab} act={act} />
           )}
         </div>
         <aside>
@@ -112,6 +128,36 @@ function Page() {
       </main>
     </>
   );
+}
+
+/** It takes the place of the verdict, which may be wrong by now. */
+function StaleNotice({ status, reason }: { status: Status; reason: string }) {
+  return (
+    <div role="alert">
+      <h1 class="card at-risk">
+        <span class="tone">Stale.</span> The current state is unknown. {reason}
+      </h1>
+      <p>
+        Reconnecting. Below is the state of {new Date(status.timeMs).toLocaleString()}.
+        {status.served !== undefined && " Another member's dashboard may still work."}
+      </p>
+    </div>
+  );
+}
+
+function Login() {
+  return (
+    <div role="alert">
+      <h1 class="card at-risk">
+        <span class="tone">Login required.</span> The password of this page is no longer accepted.
+      </h1>
+      <button onClick={() => location.reload()}>Log in</button>
+    </div>
+  );
+}
+
+function showTitle(state: string): void {
+  document.title = `${state} · Vedette`;
 }
 
 render(<Page />, document.body);

@@ -3,7 +3,7 @@ import type { Chart as ChartClass } from 'chart.js';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatDuration } from '../../base/text/format.js';
 import type { LabState } from '../monitoring/web/messages.js';
-import type { Act } from './topology.js';
+import type { Act } from './lab.js';
 
 /** From the script of Chart.js. */
 declare const Chart: typeof ChartClass;

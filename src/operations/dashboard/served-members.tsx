@@ -1,12 +1,15 @@
 /** The picture of `vedette serve`: one card for each member, and each master above the other members of its group. */
 import { forecastsOf } from '../monitoring/headline.js';
 import { shardTitle, type ServedMemberStatus, type Status } from '../monitoring/model/status.js';
+import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';
 import { figuresOf } from './topology.js';
 
 export function ServedMembers({
   status,
   members,
-}: {
+  lab,
+  act,
+}: LabProps & {
   status: Status;
   members: readonly ServedMemberStatus[];
 }) {
@@ -16,9 +19,13 @@ export function ServedMembers({
   const others = members.filter((member) => !groups.some(({ name }) => name === groupOf(member)));
   const healthy = groups.filter(({ verdict }) => verdict.health === 'healthy');
   const forecasts = forecastsOf(healthy);
+  const cardOf = (member: ServedMemberStatus) => (
+    <MemberCard key={member.name} member={member} lab={lab} act={act} />
+  );
   return (
     <>
       <h2>Members</h2>
+      {groups.length !== 1 && <ProxyCard lab={lab} />}
       <div class="groups">
         {groups.map((group) => {
           const { name, master, verdict } = group;
@@ -27,6 +34,7 @@ export function ServedMembers({
           return (
             <section key={name} class={`card ${verdict.health}`}>
               {mode === 'cluster' && <h3>{shardTitle(group)}</h3>}
+              {groups.length === 1 && <ProxyCard lab={lab} />}
               <div class="row">{own.filter((member) => !followers.includes(member)).map(cardOf)}</div>
               {followers.length > 0 && <div class="row branches">{followers.map(cardOf)}</div>}
               {verdict.health === 'healthy' && <p>{forecasts.own[healthy.indexOf(group)]}</p>}
@@ -40,15 +48,16 @@ export function ServedMembers({
           <div class="row">{others.map(cardOf)}</div>
         </section>
       )}
+      <OtherProcesses lab={lab} act={act} shown={members.map(({ name }) => name)} />
     </>
   );
 }
 
-function cardOf(member: ServedMemberStatus) {
+function MemberCard({ member, lab, act }: LabProps & { member: ServedMemberStatus }) {
   const { name, role, state, parts, version } = member;
   const tone = state === 'up' || state === 'down' ? state : 'at-risk';
   return (
-    <article key={name} class={`member ${tone} ${role ?? ''}`} aria-label={name}>
+    <article class={`member ${tone} ${role ?? ''}`} aria-label={name}>
       <header>
         <b>{name}</b>
         <span class="tone">{[role, state !== 'up' && state].filter(Boolean).join(', ')}</span>
@@ -59,6 +68,7 @@ function cardOf(member: ServedMemberStatus) {
       </div>
       {member.progress !== null && <div class="tone">{member.progress}</div>}
       {parts.length > 0 && <div class="tone">server {parts[0].state}</div>}
+      <FaultButtons lab={lab} act={act} name={name} />
     </article>
   );
 }

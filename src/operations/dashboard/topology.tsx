@@ -1,22 +1,12 @@
 /** The picture: the proxy, each master above its replicas, with its verdict, then the sentinels. */
-import { counted, formatBytes } from '../../base/text/format.js';
+import { formatBytes } from '../../base/text/format.js';
 import { shardTitle, type MemberStatus, type Status } from '../monitoring/model/status.js';
-import type { LabState } from '../monitoring/web/messages.js';
+import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';
 
-export type Act = (action: string, member?: string) => void;
-
-const BUTTONS = {
-  kill: 'Kill',
-  freeze: 'Freeze',
-  resume: 'Resume',
-  cut: 'Cut off',
-  heal: 'Reconnect',
-  restart: 'Restart',
-};
 /** With more groups the cards are smaller, and those that need attention come first. */
 const MOST_LARGE_GROUPS = 6;
 
-export function Topology({ status, lab, act }: { status: Status; lab: LabState | null; act: Act }) {
+export function Topology({ status, lab, act }: LabProps & { status: Status }) {
   const isLarge = status.groups.length > MOST_LARGE_GROUPS;
   const groups = status.groups.toSorted((a, b) =>
     isLarge ? Number(a.verdict.health === 'healthy') - Number(b.verdict.health === 'healthy') : 0,
@@ -41,9 +31,7 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
         </div>
         {member.progress !== null && <div class="tone">{member.progress}</div>}
         {member.disagreement !== null && <div class="at-risk tone">{member.disagreement}</div>}
-        {lab?.faults[member.address]?.map((fault) => (
-          <button onClick={() => act(fault, member.address)}>{BUTTONS[fault]}</button>
-        ))}
+        <FaultButtons lab={lab} act={act} name={member.address} />
       </article>
     ));
   const others = cards(({ group }) => group === null);
@@ -57,19 +45,7 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
               {status.mode === 'cluster' ? shardTitle({ name, slotCount }) : name}
               {isDurable && ' (durable)'}
             </h3>
-            {lab?.proxy && (
-              <div class="row">
-                <article class="member proxy" aria-label={lab.proxy.address}>
-                  <header>
-                    <b>{lab.proxy.address}</b>
-                    <span class="tone">proxy</span>
-                  </header>
-                  <div class="quiet">
-                    clients {lab.proxy.clients} · {counted(lab.proxy.failovers, 'failover')}
-                  </div>
-                </article>
-              </div>
-            )}
+            <ProxyCard lab={lab} />
             <div class="row">{cards(({ address, group }) => group === name && address === master)}</div>
             {replicas.length > 0 && (
               <div class="row branches">
@@ -93,6 +69,7 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
           <div class="row">{others}</div>
         </section>
       )}
+      <OtherProcesses lab={lab} act={act} shown={status.members.map(({ address }) => address)} />
     </>
   );
 }

@@ -58,13 +58,15 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
   }
 
   get state(): LabState {
-    const faults = this.shown.topology.members.map(
-      (member) => [formatAddress(member.announced), this.faultsOf(member)] as const,
-    );
+    const processes = this.shown.topology.members.map((member) => ({
+      name: this.nameOf(member),
+      state: member.state,
+      faults: this.faultsOf(member),
+    }));
     const { samples = [], pauses = [] } = this.load ?? {};
     const { proxy } = this.shown;
     return {
-      faults: Object.fromEntries(faults),
+      processes,
       proxy: proxy && {
         address: formatAddress(proxy.address),
         clients: proxy.clients,
@@ -76,8 +78,8 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
     };
   }
 
-  async act(action: string, address: string): Promise<string | null> {
-    const member = this.shown.topology.members.find(({ announced }) => formatAddress(announced) === address);
+  async act(action: string, name: string): Promise<string | null> {
+    const member = this.shown.topology.members.find((each) => this.nameOf(each) === name);
     const fault = member && this.faultsOf(member).find((each) => each === action);
     try {
       if (action === 'start-load') await this.startLoad();
@@ -109,6 +111,11 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
       throw error;
     }
     if (this.load !== load) load.stop();
+  }
+
+  private nameOf({ announced }: Member): string {
+    const address = formatAddress(announced);
+    return this.shown.publicAddresses?.get(address) ?? address;
   }
 
   private faultsOf({ state, name }: Member): Fault[] {

@@ -81,5 +81,8 @@ async function respond(
   if (request.method === 'HEAD' || request.socket.destroyed) return void response.end();
   const write = (text: string) =>
     response.writableLength > MOST_BUFFERED_BYTES ? response.destroy() : response.write(text);
-  response.on('close', body(write));
+  response.on(
+    'close',
+    body(write, () => response.destroy()),
+  );
 }

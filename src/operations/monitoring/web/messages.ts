@@ -4,8 +4,12 @@ export type Fault = 'kill' | 'freeze' | 'resume' | 'cut' | 'heal' | 'restart';
 
 /** The state of a topology of `vedette up`. */
 export interface LabState {
-  /** The faults that are possible now, by the addresses of the members. */
-  readonly faults: Readonly<Record<string, readonly Fault[]>>;
+  /** Each has the name under which the status shows it, and the faults that are possible now. */
+  readonly processes: readonly {
+    readonly name: string;
+    readonly state: 'running' | 'paused' | 'down';
+    readonly faults: readonly Fault[];
+  }[];
   /** The load goes through the proxy. Null without one. */
   readonly proxy: { readonly address: string; readonly clients: number; readonly failovers: number } | null;
   readonly isLoaded: boolean;

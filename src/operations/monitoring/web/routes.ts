@@ -67,7 +67,11 @@ export function routesOf(
     if (path === '/load.json') return respond(200, JSON.stringify(await load.read()), 'application/json');
     if (path === '/history.json')
       return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');
-    if (path === '/events') return respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');
+    if (path === '/events') {
+      const response = respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');
+      // Otherwise nginx holds the events back until its buffer is full.
+      return { ...response, headers: { ...response.headers, 'x-accel-buffering': 'no' } };
+    }
     const [file, type] = FILES.get(path) ?? [];
     return file === undefined
       ? respond(404, 'No such page.\n')
@@ -93,7 +97,7 @@ function serversOf(status: Status, member: string | null): (address: string) => 
 
 function stream(write: (text: string) => void, monitor: Monitor, lab: Lab | null): () => void {
   const send = (event: string, value: unknown): void =>
-    write(`retry: 1000\nevent: ${event}\ndata: ${JSON.stringify(value)}\n\n`);
+    write(`event: ${event}\ndata: ${JSON.stringify(value)}\n\n`);
   const onStatus = (): void => send('status', monitor.status);
   const onFailovers = (): void => send('failovers', monitor.failovers.slice(-SHOWN_FAILOVERS));
   const onLab = (): void => send('lab', lab?.state ?? null);

@@ -47,9 +47,30 @@ export async function openSite(
     const refusal = PROBES.has(request.target) ? null : refusalOf(request, options, hash);
     if (refusal !== null) return refusal;
     const url = `${scheme}://site${request.target}`;
-    return URL.canParse(url) ? route(new URL(url), request.method, request) : respond(400, 'Bad path\n');
+    if (!URL.canParse(url)) return respond(400, 'Bad path\n');
+    const response = await route(new URL(url), request.method, request);
+    return endingAtRefusal(response, () => refusalOf(request, options, hash) !== null);
   });
   return { ...listener, url: `${scheme}://${formatAddress({ host: options.host, port: listener.port })}/` };
+}
+
+/** An endless body must not outlive the password with which it was requested. */
+function endingAtRefusal(response: HttpResponse, isRefused: () => boolean): HttpResponse {
+  const { body } = response;
+  if (typeof body !== 'function') return response;
+  return { ...response, body: (write, end) => body((text) => (isRefused() ? end() : write(text)), end) };
+}
+
+/** A followed link is harmless: a GET changes nothing, and the other site cannot read the response. */
+function isForeign(request: HttpRequest, authority: string | undefined): boolean {
+  const site = request.header('sec-fetch-site');
+  if (site === undefined) {
+    // Browsers send that header only over HTTPS and to localhost. It is better, because a reverse proxy may rewrite `Host`.
+    const origin = request.header('origin');
+    return origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
+  }
+  const isLink = request.method === 'GET' && request.header('sec-fetch-dest') === 'document';
+  return !isLink && site !== 'same-origin' && site !== 'none';
 }
 
 function refusalOf(
@@ -67,11 +88,7 @@ function refusalOf(
   ) {
     return respond(403, 'This host name is not allowed. See --http-host.\n');
   }
-  const origin = request.header('origin');
-  const isForeign = origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
-  if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
-    return respond(403, 'Cross-site requests are refused. Enter the address in the browser.\n');
-  }
+  if (isForeign(request, authority)) return respond(403, 'Cross-site requests are refused.\n');
   if (passwordHashes().length === 0) return null;
   const isForMetrics = /^\/metrics(?:\?|$)/.test(request.target);
   const accepted = [...passwordHashes(), ...((isForMetrics ? metricsTokenHashes?.() : null) ?? [])];
@@ -89,6 +106,8 @@ function refusalOf(
   // The time to compare two digests tells nothing about the password.
   if ([given, ...lines].some((password) => accepted.includes(hash.sha256Hex(password)))) return null;
   const refusal = respond(401, 'The password is missing or wrong.\n');
+  // With a challenge the browser would keep the refusal from an open page, which could then not say what has happened.
+  if (token !== '' && request.header('x-requested-with') !== undefined) return refusal;
   return {
     ...refusal,
     headers: { ...refusal.headers, 'www-authenticate': 'Basic realm="Vedette", charset="UTF-8"' },
