@@ -13,7 +13,7 @@ import { addressTranslation, formatAddress, type AddressMap, type HostAndPort } 
 import { FailureFilter } from './failure-filter.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { namedLogin, type Credentials } from './credentials.js';
-import { ClientError, reasonForNoAnswer, stoppedError } from './errors.js';
+import { ClientError, reasonOf, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
 import type { Reply } from './reply.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
@@ -98,7 +98,7 @@ export class DiscoveryError extends ClientError {
     /** One entry for each server that was asked. */
     readonly refusals: readonly Refusal[],
   ) {
-    const said = refusals.map(({ source, error }) => `${formatAddress(source)}: ${reasonForNoAnswer(error)}`);
+    const said = refusals.map(({ source, error }) => `${formatAddress(source)}: ${reasonOf(error)}`);
     super('NO_MASTER', `No verified master for ${what}${said.length === 0 ? '' : ` (${said.join('; ')})`}`);
   }
 }

@@ -46,15 +46,6 @@ export function reasonOf(error: Error): string {
   return error.message.trim() === '' ? `${error.name} without a text` : error.message;
 }
 
-/** The errors of a connection that the server has closed. */
-const CLOSED_BY_SERVER: ReadonlySet<unknown> = new Set(['CLOSED', 'ECONNRESET', 'EPIPE']);
-
-/** {@link reasonOf} for a server that gave no answer. One that expects TLS closes a plain connection without a reply. */
-export function reasonForNoAnswer(error: Error): string {
-  const isClosed = 'code' in error && CLOSED_BY_SERVER.has(error.code);
-  return isClosed ? `${reasonOf(error)}. If the server expects TLS, use the option tls` : reasonOf(error);
-}
-
 /** The error for callers that still wait when a discovery stops. */
 export function stoppedError(): ClientError {
   return new ClientError('CLOSED', 'Discovery was stopped');

@@ -237,16 +237,9 @@ describe('the files of a command line', () => {
   });
 });
 
-test('a discovery without an answer reminds of TLS only if the server closed the connection', () => {
-  const source = { host: '127.0.0.1', port: 26379 };
-  const messageFor = (code: string): string => {
-    const error = Object.assign(new Error(`read ${code}`), { code });
-    return new DiscoveryError('mymaster', [{ source, error }]).message;
-  };
-  expect(messageFor('ECONNRESET')).toBe(
-    'No verified master for mymaster (127.0.0.1:26379: read ECONNRESET. If the server expects TLS, use the option tls)',
-  );
-  expect(messageFor('ECONNREFUSED')).toBe(
-    'No verified master for mymaster (127.0.0.1:26379: read ECONNREFUSED)',
-  );
+test('a discovery does not suggest TLS for a connection that was reset', () => {
+  const error = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
+  expect(
+    new DiscoveryError('mymaster', [{ source: { host: '127.0.0.1', port: 26379 }, error }]).message,
+  ).toBe('No verified master for mymaster (127.0.0.1:26379: read ECONNRESET)');
 });

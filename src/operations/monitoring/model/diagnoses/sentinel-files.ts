@@ -199,18 +199,18 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
     const isStranger = watchersOf(group).every(({ view }) => view.fields.get('runid') === '');
     if (master.isAlive || !isStranger || replicas.length > 0 || master.problem?.isUnresolved === true)
       continue;
-    const mayNeedTls = master.problem?.isDropped === true;
+    const needsTls = master.problem?.speaksTls === true;
     yield {
       ...common,
-      title: mayNeedTls
-        ? 'The monitored address closes connections, as a TLS port does'
+      title: needsTls
+        ? 'The monitored address is a TLS port'
         : 'No server has ever answered the sentinels at the monitored address',
       reason: `This command gets no reply there either (${answers(master).source}).`,
       evidence: [answers(master)],
       commands: [
         advice(
-          mayNeedTls
-            ? 'If it is a TLS port, the sentinels need "tls-replication yes", and this command needs --tls.'
+          needsTls
+            ? 'The sentinels need "tls-replication yes", and this command needs --tls.'
             : `Check the address and the port in "sentinel monitor ${line([name])}", and that the server runs and binds that address.`,
         ),
       ],

@@ -58,9 +58,8 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       return;
     }
     const isStopped = shell.isManaged && problems.every(({ kind }) => kind === 'refused');
-    const mayNeedTls = problems.some(({ isDropped }) => isDropped === true);
-    const step = mayNeedTls
-      ? `${problems.some(({ speaksTls }) => speaksTls === true) ? 'Run' : 'If that is a TLS port, run'} this command with --tls.`
+    const step = problems.some(({ speaksTls }) => speaksTls === true)
+      ? 'Run this command with --tls.'
       : `Check the address, and start the ${subject} if it has stopped. If others are running, name one of those.`;
     yield {
       code: 'no-answer',

@@ -113,8 +113,8 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
         code: 'unreachable-address',
         ...describeUnreachable(member),
         commands: [
-          problem?.isDropped === true && !shell.isManaged
-            ? advice('If that is a TLS port, run this command with --tls.')
+          problem?.speaksTls === true && !shell.isManaged
+            ? advice('Run this command with --tls.')
             : problem === null
               ? advice('Check the network and the firewall between it and the voters.')
               : shell.announce(member, announce),
