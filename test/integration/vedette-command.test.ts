@@ -89,6 +89,8 @@ describe('vedette up sentinel', () => {
     );
     // Three sentinels report the event, but it is printed once.
     expect(terminal.output.match(/\+sdown .* does not answer/g)).toHaveLength(1);
+    terminal.press('s');
+    await terminal.shows(new RegExp(`AT RISK: 127.0.0.1:${port} is down[^]*no\\s+replica\\s+would\\s+take`));
     terminal.press('r');
     await terminal.shows(/server-1 .*restarted/);
     await terminal.shows(/server-1 is still a master/);
@@ -306,6 +308,26 @@ describe('vedette discover', () => {
     expect(terminal.output).toBe('');
     expect(terminal.errors).toMatch(/127\.0\.0\.1:1: .*ECONNREFUSED/);
     expect(terminal.errors.match(/No master named nonesuch/g)).toHaveLength(3);
+    expect(terminal.errors).toContain('The sentinels monitor mymaster. Choose one with --name.');
+  });
+
+  test('without a name it takes the only master, or mymaster, and lists several others', async () => {
+    const own = await startSentinelTopology(platform, { servers: ['vedette'], sentinels: ['vedette'] });
+    onTestFinished(() => own.close());
+    const [sentinel] = own.sentinels;
+    const { host, port } = own.servers[0]!.address;
+    const discover = async () => {
+      const terminal = new ScriptedTerminal(false);
+      const args = ['discover', `${host}:${sentinel!.address.port}`, '--json'];
+      return [await runVedette(platform, terminal, args), terminal.output + terminal.errors];
+    };
+    const monitor = (name: string) => sentinel!.call('SENTINEL', 'MONITOR', name, host, String(port), '1');
+    await monitor('shop');
+    expect(await discover()).toEqual([0, expect.stringContaining('"name":"mymaster"')]);
+    await sentinel!.call('SENTINEL', 'REMOVE', 'mymaster');
+    expect(await discover()).toEqual([0, expect.stringContaining('"name":"shop"')]);
+    await monitor('cache');
+    expect(await discover()).toEqual([1, 'The sentinels monitor cache, shop. Choose one with --name.\n']);
   });
 
   test('--watch prints each change', async () => {

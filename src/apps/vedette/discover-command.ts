@@ -20,17 +20,20 @@ import { accessByAddress, type TargetFlags } from './target-flags.js';
 import { addTlsOptions, platformFor } from './tls-flags.js';
 import type { HostAndPort } from '../../client/address.js';
 import { HIGHEST_MEMBER_PORT, nameAt } from '../../member/model/member-list.js';
+import { credentialsFromText } from '../../client/credentials.js';
+import { namesInsteadOf } from './master-names.js';
 import { hasSentinel } from './instance-detection.js';
 
 interface DiscoverFlags extends TargetFlags {
   readonly slot?: number;
   readonly key?: string;
-  readonly name: string;
   readonly watch?: true;
   readonly json?: true;
 }
 
 type Seeds = Pick<TargetFlags, 'sentinel' | 'cluster'>;
+
+const DEFAULT_NAME = 'mymaster';
 
 /** @param onStatus gets the exit status */
 export function addDiscoverCommand(
@@ -58,8 +61,7 @@ export function addDiscoverCommand(
     .option('--key <key>', 'only the master of that key')
     .option(
       '--name <name>',
-      "the master's name",
-      platform.processes.environment.VEDETTE_MASTER_NAME || 'mymaster',
+      "the master's name (default: VEDETTE_MASTER_NAME, or the only master, or mymaster)",
     )
     .option('--timeout <time>', 'reply timeout for each sentinel or node', millisecondsFrom(1), 500)
     .option('--watch', 'keep running, and print each change')
@@ -88,9 +90,19 @@ export function addDiscoverCommand(
       }
       if (sentinel === undefined)
         return command.error('error: an address, --sentinel or --cluster must be given');
+      const given = flags.name ?? (platform.processes.environment.VEDETTE_MASTER_NAME || undefined);
+      const wanted = given ?? DEFAULT_NAME;
+      const login = credentialsFromText(logins.sentinel.username, logins.sentinel.password, true);
+      const others = await namesInsteadOf(machine, wanted, sentinel, login, flags.timeout);
+      const name = given === undefined && others.length === 1 ? others[0] : wanted;
+      if (others.length > 0 && !others.includes(name)) {
+        screen.error(`The sentinels monitor ${others.join(', ')}. Choose one with --name.`);
+        // A watch waits, because the master may still be added.
+        if (given === undefined && !watch) return onStatus(1);
+      }
       const options = {
         sentinels: sentinel,
-        name: flags.name,
+        name,
         sentinelTimeoutMs: flags.timeout,
         ...loginOptions(logins),
       };

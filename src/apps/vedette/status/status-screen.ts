@@ -106,10 +106,6 @@ export function printHeadline(
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
-export function printSummary(screen: Screen, { health, summary }: Status): void {
-  screen.line(wrap(`${screen.colors.bold(label(screen, health))} ${summary}`, 2, 0));
-}
-
 export function groupColumn({ mode, served }: Status): Column {
   const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
   return {

@@ -1,13 +1,15 @@
 /** The keys of `vedette up`, which apply faults. */
 import type { Terminal } from '../../../base/platform/terminal.js';
+import { titleOf, leadOf } from '../../../operations/monitoring/headline.js';
+import type { Status } from '../../../operations/monitoring/model/status.js';
 import type { Demonstration } from './demonstration.js';
 import { effectOf, type MasterFault } from './durable-notes.js';
 import { running } from '../../topologies/control/roles.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Member } from '../../topologies/member.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
-import { groupColumn, printSummary } from '../status/status-screen.js';
-import { readStatus } from '../status/status.js';
+import { groupColumn, printHeadline } from '../status/status-screen.js';
+import { readStatus, utcOffsetOf } from '../status/status.js';
 import type { Screen } from '../screen.js';
 import type { EventPrinter } from './event-printer.js';
 
@@ -109,7 +111,8 @@ export class TopologyKeys {
 
   private async printStatus(): Promise<void> {
     const { screen } = this;
-    const status = await readStatus(await this.demonstration.access());
+    const access = await this.demonstration.access();
+    const status = await readStatus(access);
     const memberAt = (address: string) =>
       this.members.find(({ name }) => name === this.demonstration.observer.nameOf(address));
     const name: Column = { title: 'PROCESS', cell: ({ address }) => memberAt(address)?.name ?? '' };
@@ -123,11 +126,23 @@ export class TopologyKeys {
     const rows = status.members.filter(({ role }) => status.served === undefined || role !== 'sentinel');
     screen.line();
     printMembers(screen, rows, [name, shownAddress, pid, ROLE, STATE, LAG, detail]);
-    printSummary(screen, status);
+    printHeadline(screen, status, utcOffsetOf(access));
+    for (const reason of reasonsOf(status, utcOffsetOf(access))) screen.indented(reason);
     screen.line();
   }
 
   private get members(): readonly Member[] {
     return this.demonstration.topology.members;
   }
+}
+
+/** Why the topology is not healthy. The commands of the causes are left out, because the keys repair it. */
+function reasonsOf(status: Status, utcOffsetMs: number): string[] {
+  const lead = leadOf(status);
+  return [
+    ...status.causes
+      .filter((cause) => cause.severity !== 'advice' && cause !== lead)
+      .map((cause) => `${titleOf(cause, status.timeMs, utcOffsetMs)}.`),
+    ...status.groups.filter(({ verdict }) => verdict.health !== 'healthy').map(({ forecast }) => forecast),
+  ];
 }
