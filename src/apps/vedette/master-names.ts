@@ -4,7 +4,7 @@ import { ClientConnection, type ClientPlatform } from '../../client/connection.j
 import type { Credentials } from '../../client/credentials.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
-import { printable } from '../../operations/monitoring/reading/member-text.js';
+import { printable } from '../../client/reply-text.js';
 
 /** Empty if a sentinel knows the name, or if none lists its masters. The discovery that follows reports their errors. */
 export async function namesInsteadOf(

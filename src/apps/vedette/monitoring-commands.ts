@@ -13,6 +13,7 @@ import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.j
 interface PrintFlags extends TargetFlags {
   readonly json?: true;
   readonly all?: true;
+  readonly harden?: true;
 }
 
 /** @param onStatus gets the exit status */
@@ -29,17 +30,17 @@ export function addMonitoringCommands(
     platform,
   )
     .option('--all', 'show every server, sentinel, verdict and command')
+    .option('--harden', 'print the steps to lossless and fast failovers for these sentinels or this cluster')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
+      const access = await accessFrom(platform, flags, command, 'show');
+      if (flags.harden) {
+        const { harden } = await import('./status/harden.js');
+        return onStatus(await harden(access, screenFor(flags), flags));
+      }
       const { status } = await import('./status/status.js');
-      onStatus(
-        await status(
-          await accessFrom(platform, flags, command, 'show'),
-          screenFor(flags),
-          flags.all ?? false,
-        ),
-      );
+      onStatus(await status(access, screenFor(flags), flags.all ?? false));
     });
 
   addTargetOptions(

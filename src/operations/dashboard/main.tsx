@@ -85,6 +85,14 @@ function Page() {
           )}
         </div>
         <aside>
+          {status.exposure !== undefined && (
+            <>
+              <h2>Exposure</h2>
+              <p>
+                {status.exposure} <code>vedette status --harden</code> prints the steps that reduce it.
+              </p>
+            </>
+          )}
           {status.backup !== undefined && (
             <>
               <h2>Backup</h2>

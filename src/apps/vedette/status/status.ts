@@ -1,4 +1,9 @@
 /** `vedette status`: reads a topology once, and prints its members, the verdicts and the findings. */
+import {
+  askOpenAccess,
+  openAccessText,
+  type OpenAccess,
+} from '../../../operations/monitoring/hardening/open-access.js';
 import { assess } from '../../../operations/monitoring/model/assess.js';
 import type { Health, Status } from '../../../operations/monitoring/model/status.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
@@ -11,7 +16,7 @@ const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1
 
 /** @param showsAll leave nothing out to fit the screen */
 export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
-  const model = await readStatus(access);
+  const model = await readStatus(access, true);
   const notes = [...new Set(access.reports?.flatMap((report) => report.notes))];
   const { absence } = access;
   if (screen.isJson) {
@@ -24,6 +29,11 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     screen.line('If the deployment has further addresses, name those too.');
   } else {
     printStatus(screen, model, utcOffsetOf(access), showsAll);
+    const open = model.openAccess && openAccessText(model.openAccess);
+    if (open)
+      screen.line(
+        `\n${wrap(`${screen.colors.bold('Access:')} ${open} --harden says how to prevent that.`, 2, 0)}`,
+      );
   }
   return EXIT_STATUS[model.health];
 }
@@ -32,10 +42,16 @@ export function utcOffsetOf({ machine: { clock } }: Access): number {
   return clock.utcOffsetMs(clock.nowMs());
 }
 
-export async function readStatus({ machine, target, cli }: Access): Promise<Status> {
+/** @param checksAccess also look for instances that accept anybody, unless members run them */
+export async function readStatus(
+  { machine, target, cli }: Access,
+  checksAccess = false,
+): Promise<Status & { readonly openAccess?: OpenAccess }> {
   const survey = new Survey(machine, target);
   try {
-    return assess(await survey.readAll(), cli);
+    const model = assess(await survey.readAll(), cli);
+    if (!checksAccess || target.group !== undefined || model.health === 'down') return model;
+    return { ...model, openAccess: await askOpenAccess(machine, survey, cli.includes('--cert')) };
   } finally {
     survey.close();
   }

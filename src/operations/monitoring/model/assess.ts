@@ -10,6 +10,7 @@ import { outlookOf } from './causes/outlook.js';
 import { clusterTopology } from './cluster-topology.js';
 import { DIAGNOSES } from './diagnoses/diagnoses.js';
 import { withResyncWarnings } from './diagnoses/lost-history.js';
+import { exposureOf } from './exposure.js';
 import { COMMON_RULES, MANUAL_RULES, STANDALONE_RULES } from './findings/findings.js';
 import { sceneOf, statusOf } from './scene.js';
 import { sentinelTopology } from './sentinel-topology.js';
@@ -29,10 +30,11 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
     scene,
   );
   const causes = causesOf(rootsIn(scene, observations, absentInstances(scene)), nameAt);
-  return statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
+  const status = statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
+  return { ...status, exposure: status.health === 'healthy' ? exposureOf(scene) : undefined };
 }
 
-function topologyOf(readings: Readings): Topology {
+export function topologyOf(readings: Readings): Topology {
   if (readings.mode === 'cluster') return clusterTopology(readings);
   if (readings.mode === 'standalone') return standaloneTopology(readings);
   const topology = sentinelTopology(readings);

@@ -26,6 +26,8 @@ export interface Status {
   readonly causes: readonly Cause[];
   /** One sentence that says whether clients are served now, and whether a further member may fail. */
   readonly outlook: string;
+  /** One sentence on the cost of a crash and of a partition. Only for healthy groups that are manually configured and not durable. */
+  readonly exposure?: string;
   /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
   readonly served?: readonly ServedMemberStatus[];
   /** Only for members of `vedette serve` with `--backup`. */

@@ -171,7 +171,10 @@ async function hasWriter(trier: Trier, users: readonly (readonly string[])[]): P
 }
 
 /** Sentinels name their subscriptions after their ids, if they may. */
-async function usersOfSentinels(trier: Trier, users: Rights['users']): Promise<Map<string, string>> {
+export async function usersOfSentinels(
+  trier: Pick<Trier, 'ask'>,
+  users: Rights['users'],
+): Promise<Map<string, string>> {
   if (users?.size === 1) return new Map([['', [...users.keys()][0]]]);
   const list = await trier.ask(['CLIENT', 'LIST', 'TYPE', 'pubsub']);
   const bySentinel = new Map<string, string>();

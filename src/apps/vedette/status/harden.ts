@@ -1,0 +1,89 @@
+/** `vedette status --harden`: prints the steps to lossless and fast failovers as a shell script. It changes nothing itself. */
+import { hardeningOf } from '../../../operations/monitoring/hardening/hardening.js';
+import { askOpenAccess } from '../../../operations/monitoring/hardening/open-access.js';
+import type { CliPrefixes, Hardening } from '../../../operations/monitoring/hardening/script.js';
+import { line } from '../../../operations/monitoring/model/advice/step.js';
+import { assess } from '../../../operations/monitoring/model/assess.js';
+import { Survey } from '../../../operations/monitoring/reading/survey.js';
+import type { Screen } from '../screen.js';
+import type { Access, TargetFlags } from '../target-flags.js';
+import { wrap } from '../wrap.js';
+
+const OF_MEMBERS = 'The members of `vedette serve` choose their own settings for failovers.';
+const OF_SINGLE_SERVER =
+  'This is a server without a cluster. If sentinels monitor it, name one of them. Otherwise it needs replicas and sentinels for a failover, or `vedette serve`.';
+
+/** @returns the exit status: 1 if no steps are safe now */
+export async function harden(access: Access, screen: Screen, flags: TargetFlags): Promise<number> {
+  const hardening = await plan(access, flags);
+  if (typeof hardening === 'string') {
+    screen.error(
+      wrap(`No steps are safe now. ${hardening} Run this command without --harden, and fix that first.`),
+    );
+    return 1;
+  }
+  if (screen.isJson) screen.json(hardening);
+  else printScript(screen, hardening, flags);
+  return 0;
+}
+
+async function plan(access: Access, flags: TargetFlags): Promise<Hardening | string> {
+  const { machine, target, cli } = access;
+  const note =
+    access.reports !== undefined ? OF_MEMBERS : target.mode === 'standalone' ? OF_SINGLE_SERVER : null;
+  if (note !== null) return { steps: [], notes: [note], permissions: { server: [], sentinel: [] } };
+  const survey = new Survey(machine, target);
+  try {
+    const status = assess(await survey.readAll(), cli);
+    const open = await askOpenAccess(machine, survey, cli.includes('--cert'));
+    return await hardeningOf(survey, status, open, prefixesOf(access, flags));
+  } finally {
+    survey.close();
+  }
+}
+
+/** vedette-cli reads the same variables as this command, so only the passwords on the command line are lost. With `-e` errors reach the shell. */
+function prefixesOf({ cli, target }: Access, flags: TargetFlags): CliPrefixes {
+  const optionsOf = (values: Record<string, string | undefined>): string[] =>
+    Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  const server = [...cli, '-e', ...optionsOf({ user: flags.user, 'password-file': flags.passwordFile })];
+  const ofSentinels = {
+    'sentinel-user': flags.sentinelUser,
+    'sentinel-password-file': flags.sentinelPasswordFile,
+  };
+  const hasPassword = [target.serverCredentials, target.sentinelCredentials].some(
+    ({ password }) => password !== undefined,
+  );
+  return {
+    server: line(server),
+    sentinel: line([...server, ...optionsOf(ofSentinels)]),
+    withoutLogin: line([...cli, '-e', ...(hasPassword ? ['--no-auth-warning', '-a', ''] : [])]),
+  };
+}
+
+function printScript(screen: Screen, { steps, notes, permissions }: Hardening, flags: TargetFlags): void {
+  const comment = (text: string): void =>
+    screen.line(screen.colors.dim(`# ${wrap(text, 2).replaceAll('\n ', '\n#')}`));
+  const { password, sentinelPassword, user, sentinelUser = user } = flags;
+  if (steps.length === 0) comment('There is nothing to run.');
+  else {
+    comment(
+      'Nothing has been changed. Read these steps, save them to a file, and run it with `sh -e`. Clients can go on writing meanwhile.',
+    );
+    if (password) comment("First export the servers' password as VEDETTE_PASSWORD.");
+    if (sentinelPassword) comment("First export the sentinels' password as VEDETTE_SENTINEL_PASSWORD.");
+    if (user !== undefined && permissions.server.length > 0)
+      comment(`At the servers, the user ${user} needs ${permissions.server.join(' ')}.`);
+    if (sentinelUser !== undefined && permissions.sentinel.length > 0)
+      comment(`At the sentinels, the user ${sentinelUser} needs ${permissions.sentinel.join(' ')}.`);
+  }
+  for (const [index, { text, commands }] of steps.entries()) {
+    screen.line();
+    comment(`${index + 1}. ${text}`);
+    for (const command of commands) screen.line(command);
+  }
+  for (const note of notes) {
+    screen.line();
+    comment(note);
+  }
+}

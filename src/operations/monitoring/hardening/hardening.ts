@@ -1,0 +1,48 @@
+/** Asks the servers of a survey for the remaining facts, and plans the steps of `vedette status --harden`. */
+import { enumerated } from '../../../base/text/format.js';
+import { topologyOf } from '../model/assess.js';
+import { addressesOf, allServers, serversOf } from '../model/findings/rule.js';
+import type { Finding, Status } from '../model/status.js';
+import { settingOf, type Group, type Peer } from '../model/topology.js';
+import type { Survey } from '../reading/survey.js';
+import type { OpenAccess } from './open-access.js';
+import { peerUsersOf, planHardening } from './plan.js';
+import type { CliPrefixes, Hardening } from './script.js';
+import { askServerFacts, type ServerFacts } from './server-facts.js';
+
+/** Resolves to the reason if no steps are safe now, because they would miss an instance or hide a fault. */
+export async function hardeningOf(
+  survey: Survey,
+  status: Status,
+  open: OpenAccess,
+  prefixes: CliPrefixes,
+): Promise<Hardening | string> {
+  const { readings } = survey;
+  const topology = topologyOf(readings);
+  // A group has no successor while its servers switch durable mode on, and the remaining steps end that.
+  const switching = addressesOf(topology.groups.filter(isSwitching).flatMap(serversOf));
+  const isHarmless = ({ severity, code, members }: Finding): boolean =>
+    severity === 'advice' ||
+    (code === 'no-successor' && members.every((member) => switching.includes(member)));
+  if (!status.findings.every(isHarmless)) return status.summary;
+  const unready = status.members.filter(
+    ({ address, state }) => state !== 'up' || !survey.probes.get(address)?.reading?.answer,
+  );
+  if (unready.length > 0)
+    return `The steps need every instance, and would miss ${enumerated(unready.map(({ address }) => address))}.`;
+  const facts = new Map<Peer, ServerFacts>();
+  for (const peers of readings.mode === 'cluster' ? [allServers(topology)] : topology.groups.map(serversOf)) {
+    const users = peerUsersOf(peers);
+    await Promise.all(
+      peers.map(async (server) =>
+        facts.set(server, await askServerFacts(survey.probes.get(server.address)!, users)),
+      ),
+    );
+  }
+  return planHardening(topology, (server) => facts.get(server)!, open, prefixes);
+}
+
+function isSwitching(group: Group): boolean {
+  const values = serversOf(group).map((server) => settingOf(server, 'min-replicas-to-acknowledge'));
+  return !values.includes(null) && values.includes('0') && values.some((value) => value !== '0');
+}

@@ -1,0 +1,79 @@
+/** Finds the sentinels and cluster buses that ask nobody for a login. Only what an instance shows counts. */
+import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { enumerated } from '../../../base/text/format.js';
+import { compareAddresses } from '../model/topology.js';
+import { fieldsOfMap, partsOf } from '../../../client/reply-text.js';
+import type { Probe } from '../reading/probe.js';
+import type { Survey } from '../reading/survey.js';
+
+export interface OpenAccess {
+  /** They take administrative commands without a login. */
+  readonly sentinels: readonly string[];
+  /** The nodes whose buses need neither a secret nor a certificate. */
+  readonly buses: readonly string[];
+}
+
+/** @param hasCertificate this program shows a client certificate, which may be all that a sentinel asks for */
+export async function askOpenAccess(
+  platform: ClientPlatform,
+  { probes }: Survey,
+  hasCertificate: boolean,
+): Promise<OpenAccess> {
+  const openOf = async (kind: string, isOpen: (probe: Probe) => Promise<boolean>): Promise<string[]> => {
+    const answering = [...probes.values()].filter(
+      ({ options, reading }) => options.kind === kind && reading?.answer,
+    );
+    // An instance may answer at several addresses.
+    const distinct = [
+      ...new Map(answering.map((probe) => [probe.reading?.answer?.id || probe, probe])).values(),
+    ];
+    const results = await Promise.all(distinct.map(isOpen));
+    return distinct
+      .flatMap(({ options }, index) => (results[index] ? options.address : []))
+      .sort(compareAddresses);
+  };
+  return {
+    sentinels: hasCertificate ? [] : await openOf('sentinel', (probe) => isSentinelOpen(platform, probe)),
+    buses: await openOf('node', isBusOpen),
+  };
+}
+
+/** Null if nothing is open. */
+export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
+  if (sentinels.length > 0)
+    return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;
+  if (buses.length > 0)
+    return `The cluster bus of ${enumerated(buses)} accepts anybody who can connect, and such a peer can take over slots.`;
+  return null;
+}
+
+/** ACL LIST only reads, and is refused to a default user that is meant only for discovery. Before Redis 6 it is unknown. */
+async function isSentinelOpen(platform: ClientPlatform, { options }: Probe): Promise<boolean> {
+  const { address, timeoutMs } = options;
+  const connection = new ClientConnection(platform, {
+    address: partsOf(address),
+    connectTimeoutMs: timeoutMs,
+    callTimeoutMs: timeoutMs,
+  });
+  const ask = (...args: string[]): Promise<Reply | Error> =>
+    new Promise((resolve) => connection.ask(args, (error, reply) => resolve(error ?? reply)));
+  const users = (await ask('PING')) === 'PONG' ? await ask('ACL', 'LIST') : null;
+  connection.close();
+  return Array.isArray(users) || (users instanceof ReplyError && users.message.includes('unknown command'));
+}
+
+async function isBusOpen(probe: Probe): Promise<boolean> {
+  if (probe.reading?.answer?.settings.get('tls-cluster') === 'yes') return false;
+  if (probe.reading?.answer?.info.has('vedette_version') !== true)
+    return probe.reading?.answer?.settings.size !== 0;
+  const reply = await probe.askIfAllowed([
+    'CONFIG',
+    'GET',
+    'cluster-bus-secrets',
+    'cluster-bus-secrets-optional',
+  ]);
+  if (!Array.isArray(reply)) return false;
+  const settings = fieldsOfMap(reply);
+  return settings.get('cluster-bus-secrets') === '' || settings.get('cluster-bus-secrets-optional') === 'yes';
+}

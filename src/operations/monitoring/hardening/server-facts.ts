@@ -1,0 +1,71 @@
+/** Asks a server what the steps of `vedette status --harden` depend on, beyond the answers of a survey. The commands only read. */
+import { ReplyError } from '../../../client/reply.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { fieldsOfMap, printable, type Fields } from '../../../client/reply-text.js';
+import type { Probe } from '../reading/probe.js';
+import { usersOfSentinels } from '../reading/rights.js';
+
+/** The commands that a user may lack, by the rule that allows them. */
+const COMMANDS = {
+  '+ping': ['PING'],
+  '+psync': ['PSYNC', '?', '-1'],
+  '+replconf': ['REPLCONF', 'ACK', '0'],
+  '+role': ['ROLE'],
+  '+failover': ['FAILOVER'],
+};
+
+export type AclRule = keyof typeof COMMANDS;
+
+export interface Permission {
+  /** Null: the server does not show the user of the sentinels. */
+  readonly user: string | null;
+  readonly rule: AclRule;
+  readonly state: 'granted' | 'missing' | 'unknown';
+}
+
+export interface ServerFacts {
+  /** `appendfsync` and `aclfile` */
+  readonly settings: Fields;
+  readonly ofSentinels: readonly Permission[];
+  /** Those of the user with which the other servers log in. */
+  readonly ofPeers: readonly Permission[];
+}
+
+export async function askServerFacts(probe: Probe, peerUsers: readonly string[]): Promise<ServerFacts> {
+  const ask = (args: readonly string[]) => probe.askIfAllowed(args);
+  const settings = new Map<string, string>();
+  // Before Redis 7 the command takes one name.
+  for (const name of ['appendfsync', 'aclfile']) {
+    const reply = await ask(['CONFIG', 'GET', name]);
+    if (Array.isArray(reply)) settings.set(name, fieldsOfMap(reply).get(name) ?? '');
+  }
+  const list = await ask(['ACL', 'LIST']);
+  const lines = Array.isArray(list) ? list.map((line) => printable(String(line)).split(' ')) : [];
+  const permissionOf = async (user: string, rule: AclRule): Promise<Permission> => {
+    // Redis 6 has no ACL DRYRUN.
+    const rules = lines.find((words) => words[1] === user) ?? [];
+    if (rules.includes('+@all') && !rules.some((word) => word.startsWith('-')))
+      return { user, rule, state: 'granted' };
+    const reply = await ask(['ACL', 'DRYRUN', bytesFromText(user), ...COMMANDS[rule]]);
+    return {
+      user,
+      rule,
+      state: typeof reply !== 'string' ? 'unknown' : reply === 'OK' ? 'granted' : 'missing',
+    };
+  };
+  const isNode = probe.options.kind === 'node';
+  const peerRules: AclRule[] = ['+ping', '+psync', '+replconf', ...(isNode ? (['+role'] as const) : [])];
+  const ofPeers = await Promise.all(
+    peerUsers.flatMap((user) => peerRules.map((rule) => permissionOf(user, rule))),
+  );
+  const hasNoAcl = list instanceof ReplyError && list.message.includes('unknown command');
+  if (isNode || hasNoAcl) return { settings, ofSentinels: [], ofPeers };
+  const users = new Set(
+    (await usersOfSentinels({ ask }, probe.reading?.answer?.checks.rights?.users ?? null)).values(),
+  );
+  const ofSentinels: Permission[] =
+    users.size === 0
+      ? [{ user: null, rule: '+failover', state: 'unknown' }]
+      : await Promise.all([...users].map((user) => permissionOf(user, '+failover')));
+  return { settings, ofSentinels, ofPeers };
+}
