@@ -19,6 +19,10 @@ RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
  && vedette --version && vedette serve --help > /dev/null \
  && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
  && mkdir -p /data && chown 1000:1000 /data
+# Charts and Compose files for the image of Redis use these names, and keep their data in the working directory.
+RUN for name in server sentinel cli check-aof check-rdb; do ln -s /opt/vedette/bin/vedette-$name /usr/local/bin/redis-$name; done \
+ && ln -sf /opt/vedette/bin/container/init /usr/local/bin/docker-entrypoint.sh
+WORKDIR /data
 USER 1000:1000
 VOLUME /data
 EXPOSE 6379 8379

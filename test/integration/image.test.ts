@@ -1,7 +1,7 @@
 /** The commands of the Dockerfile and of compose.yaml as local processes, because the tests have no container engine. */
 import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../support/documentation.js';
-import { freeMemberPort } from '../support/ports.js';
+import { freeMemberPort, freePorts } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { pidsFrom } from '../support/served-members.mjs';
 
@@ -130,4 +130,81 @@ test('the health check finds the port behind the `--` of docker-init', async () 
   ]);
   const check = start([...instruction('HEALTHCHECK'), String(first.child.pid)]);
   expect([await check.status, check.output]).toEqual([0, 'alive\n']);
+});
+
+/** As in the charts for Redis with Sentinel, a pod asks the sentinels for the master, and then writes and runs its own files. */
+const POD_SCRIPTS = {
+  master: `redis-cli -h 127.0.0.1 -p $SENTINEL_PORT sentinel get-master-addr-by-name mymaster 2>/dev/null | tail -n 1 | grep -E '^[0-9]+$'`,
+  server: `master=$(sh -c "$FIND_MASTER" || echo $FIRST_PORT)
+    printf 'port %s\\nrequirepass "%s"\\nmasterauth "%s"\\nrepl-diskless-sync-delay 0\\n' $PORT "$AUTH" "$AUTH" > redis.conf
+    [ $master = $PORT ] || echo "slaveof 127.0.0.1 $master" >> redis.conf
+    exec redis-server redis.conf --bind 127.0.0.1 --appendonly yes`,
+  sentinel: `printf 'port %s\\nsentinel monitor mymaster 127.0.0.1 %s 1\\nsentinel auth-pass mymaster %s\\n' $SENTINEL_PORT $FIRST_PORT "$AUTH" > sentinel.conf
+    sed -i "1s/^/sentinel myid $(hostname | sha1sum | head -c 40)\\\\n/" sentinel.conf
+    exec redis-sentinel sentinel.conf --bind 127.0.0.1`,
+  ready: `[ "$(timeout 15 redis-cli -a "$AUTH" --no-auth-warning -h localhost -p $PORT ping)" = PONG ] &&
+    REDISCLI_AUTH=$AUTH redis-cli -p $PORT role | grep -qE '^(master|connected)$'`,
+  preStop: `[ "$(redis-cli -p $SENTINEL_PORT SENTINEL failover mymaster)" = OK ]`,
+};
+
+describe('with the names of Redis', () => {
+  /** Runs the instruction that makes the names. Returns a function that starts a container with a new volume. */
+  async function containers(variables: Record<string, string>) {
+    needs('loopback-addresses');
+    const names = mkdtempSync(join(tmpdir(), 'vedette-names-'));
+    onTestFinished(() => rmSync(names, { recursive: true }));
+    const linking = /^RUN (for name(?:.*\\\n)*.*)/m.exec(localText('Dockerfile'))![1];
+    expect(await start(['sh', '-ec', linking.replaceAll('/usr/local/bin', names)]).status).toBe(0);
+    return (command: readonly string[], own: object = {}, cwd = mkdtempSync(join(names, 'data-'))) => {
+      const env = { PATH: `${names}:${join(ROOT, 'bin')}:${process.env.PATH}`, ...variables, ...own };
+      return Object.assign(start([...instruction('ENTRYPOINT'), ...command], { env, cwd }), { cwd });
+    };
+  }
+
+  test('the scripts of a chart start a group, switch over, and bring the former master back as a replica', async () => {
+    const [first, second, sentinel] = (await freePorts(3)).map(String);
+    const run = await containers({
+      AUTH: 'secret',
+      FIRST_PORT: first,
+      SENTINEL_PORT: sentinel,
+      FIND_MASTER: POD_SCRIPTS.master,
+    });
+    const script = (name: keyof typeof POD_SCRIPTS, PORT = '', cwd?: string) =>
+      run(['sh', '-c', POD_SCRIPTS[name]], { PORT }, cwd);
+    const untilDone = (name: keyof typeof POD_SCRIPTS, port?: string) =>
+      expect.poll(() => script(name, port).status, PATIENTLY).toBe(0);
+    const outputOf = async (...command: string[]) => {
+      const started = run(command, { REDISCLI_AUTH: 'secret' });
+      await started.status;
+      return started.output;
+    };
+    const master = script('server', first);
+    script('server', second);
+    for (const port of [first, second]) await untilDone('ready', port);
+    expect(await outputOf('redis-cli', '-p', first, 'info', 'server')).toContain('vedette_version');
+    expect(await outputOf('redis-cli', '-p', first, 'set', 'key', 'value')).toBe('OK\n');
+    script('sentinel');
+    await untilDone('preStop');
+    master.child.kill();
+    expect(await master.status).toBe(0);
+    script('server', first, master.cwd);
+    await untilDone('ready', first);
+    expect(await outputOf('redis-cli', '-p', first, 'role')).toContain(`slave\n127.0.0.1\n${second}\n`);
+    expect(await outputOf('redis-cli', '-p', first, 'get', 'key')).toBe('value\n');
+  });
+
+  test.each([[['--save', '60 1']], [['redis.conf']], [['docker-entrypoint.sh', 'redis-server']]])(
+    'the command %j of a Compose file starts a server, which saves in its working directory',
+    async (command) => {
+      const [port] = await freePorts(1);
+      const run = await containers({});
+      const { cwd, status } = run(['true']);
+      await status;
+      writeFileSync(join(cwd, 'redis.conf'), 'loglevel notice\n');
+      const server = run([...command, '--port', String(port), '--bind', '127.0.0.1'], {}, cwd);
+      await expect.poll(() => server.output, { timeout: 60_000 }).toContain('Ready to accept');
+      server.child.kill();
+      expect([await server.status, existsSync(join(cwd, 'dump.rdb'))]).toEqual([0, true]);
+    },
+  );
 });
