@@ -20,6 +20,17 @@ nodeProxies:
   # The default also tolerates the taint of a dead node, so `helm --wait` waits for that node. To avoid this, list only
   # the taints that your applications tolerate, or give [].
   tolerations: [{ operator: Exists }]
+# For clients outside of Kubernetes: the Service NAME-external, with only the proxies' port 6379. With TLS the certificate needs
+# the name that they use, and with `networkPolicy` its `clients` need an ipBlock.
+externalService:
+  # LoadBalancer or NodePort. Empty: no such Service.
+  type: ''
+  # For example those that make a cloud's load balancer internal.
+  annotations: {}
+  # The networks that may use the load balancer. Empty: all.
+  loadBalancerSourceRanges: []
+  # 0: Kubernetes chooses one.
+  nodePort: 0
 # At least 1 for `sharded`, and 3 for `cluster`. A change restarts no pod.
 shards: 3
 # With `sharded` and `cluster`: whether the proxies split commands whose keys are in several slots, which is not atomic.

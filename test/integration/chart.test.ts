@@ -291,6 +291,29 @@ describe('the chart', () => {
     expect(settings).toEqual([undefined, 'yes', 'no'].map((value) => [value, value]));
   });
 
+  test.each([{}, SHARDED, CLUSTER])(
+    'with %j exposes only the client port of the proxies, and only on request',
+    (mode) => {
+      const external = (externalService?: object | null) =>
+        render({ ...mode, externalService }).filter(
+          ({ metadata }) => metadata.name === 'shop-vedette-external',
+        );
+      expect([external(), external(null)]).toEqual([[], []]);
+      const annotations = { 'example.com/internal': 'true' };
+      const spec = { type: 'LoadBalancer', loadBalancerSourceRanges: ['10.0.0.0/8'] };
+      expect(external({ ...spec, annotations, nodePort: 30_379 })).toMatchObject([
+        {
+          metadata: { annotations },
+          spec: {
+            ...spec,
+            selector: { 'app.kubernetes.io/component': 'proxy' },
+            ports: [{ port: 6379, targetPort: 'redis', nodePort: 30_379 }],
+          },
+        },
+      ]);
+    },
+  );
+
   test('opens discovery only on request', () => {
     const settings = [{}, { discoveryWithoutPassword: true }].map(
       (values) =>
@@ -626,6 +649,8 @@ describe('the chart', () => {
     [{ mode: 'cluster', shards: 2 }, '/shards'],
     [{ sharedNodes: true }, '/sharedNodes'],
     [{ proxies: 0 }, '/proxies'],
+    [{ externalService: { type: 'ExternalName' } }, '/externalService/type'],
+    [{ externalService: { type: 'LoadBalancer' }, clientsWithoutPassword: true }, 'open the data to anybody'],
     [{ image: { repository: 'host:5000/vedette:1' } }, '/image/repository'],
     [{ storage: { size: '8GB' } }, '/storage/size'],
     [{ backup: { place: '/backups', existingSecret: 'storage' } }, '/backup/place'],
