@@ -169,7 +169,9 @@ async function helpOf(name, args) {
 async function describeExecutable([name, ...args]) {
   const help = await helpOf(name, args);
   const namesBelow = (heading) =>
-    new RegExp(`^${heading}:\\n((?: .*\\n)+)`, 'm').exec(help)?.[1].match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
+    (help.match(new RegExp(`^${heading}\\b.*:\\n(?: .*\\n)+`, 'gm')) ?? []).flatMap(
+      (list) => list.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [],
+    );
   const options = help.match(/(?<![\w-])--?[a-zA-Z0-9][\w-]*|\b(?:VEDETTE|REDISCLI)_\w+/g) ?? [];
   const command = [name, ...args.slice(0, -1)];
   const subcommands = namesBelow('Commands').filter((subcommand) => subcommand !== 'help');

@@ -22,7 +22,7 @@ export async function subcommands(path = []) {
 
 /** Commander prints paragraphs: the usage, the description, lists under a heading, and the command's own remarks. */
 function parseHelp(text) {
-  const [usage, description, ...paragraphs] = text.trim().split('\n\n');
+  const [usage, description, ...paragraphs] = text.slice(text.indexOf('Usage: ')).trim().split('\n\n');
   const help = {
     usage: usage.replace('Usage: ', ''),
     description: description.replaceAll('\n', ' '),
@@ -36,8 +36,10 @@ function parseHelp(text) {
     const rows = lines
       .map((line) => line.trim().split(/ {2,}/))
       .map(([term, ...words]) => [term, words.join(' ')]);
-    if (heading === 'Commands:')
-      help.children = rows.map(([term]) => term.split(' ')[0]).filter((name) => name !== 'help');
+    if (/^Commands\b.*:$/.test(heading))
+      help.children = help.children.concat(
+        rows.map(([term]) => term.split(' ')[0]).filter((name) => name !== 'help'),
+      );
     else if (heading === 'Arguments:') help.arguments = rows.filter(([, meaning]) => meaning !== '');
     else if (rows.length > 0 && rows.every(([term]) => term.startsWith('-')))
       help.options = help.options.concat(rows.filter(([term]) => !HELP_FLAG.test(term)));

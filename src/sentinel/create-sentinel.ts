@@ -8,6 +8,7 @@ import type { Server } from '../engine/server/server.js';
 import { sentinelCommands } from './commands/index.js';
 import { configurationLines } from './configuration/configuration-lines.js';
 import { readConfiguration } from './configuration/configuration.js';
+import { PasswordFiles } from './configuration/password-files.js';
 import { restoreUnverifiedPeers, unverifiedPeerLines } from './configuration/unverified-peers.js';
 import { sentinelInfoSection } from './info-section.js';
 import { defaultPeriods } from './periods.js';
@@ -29,7 +30,9 @@ export interface CreateSentinelOptions {
 export function createSentinel({ server, lines, annotations }: CreateSentinelOptions): Sentinel {
   const { platform, config, log, pubsub } = server;
   const periods = defaultPeriods();
-  const configuration = readConfiguration(lines, {
+  const passwordFiles = new PasswordFiles(lines, platform.disk, log);
+  if (passwordFiles.requirepass !== null) server.acl.useUnsavedPassword(passwordFiles.requirepass);
+  const configuration = readConfiguration(passwordFiles.lines, {
     periods,
     isExecutable: (path) => platform.disk.statusSync(textFromBytes(path))?.isExecutable === true,
   });
@@ -53,7 +56,10 @@ export function createSentinel({ server, lines, annotations }: CreateSentinelOpt
     ...unverifiedPeerLines(sentinel.masters.values()),
   ];
   config.addRewriteSource(() => [
-    ...configurationLines(sentinel.describe(), sentinel.formerMasters),
+    ...passwordFiles.rewritten(
+      configurationLines(sentinel.describe(), sentinel.formerMasters),
+      sentinel.formerMasters,
+    ),
     { option: ANNOTATION, lines: annotationLines().map((text) => ({ text, force: true })) },
   ]);
   server.commands.register(sentinelCommands(sentinel));

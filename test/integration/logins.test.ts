@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { History } from '../../src/apps/vedette-cli/history.js';
 import { LOGIN_FLAGS, LoginSource, type Login, type LoginFlags } from '../../src/apps/vedette-cli/logins.js';
-import { readPasswordFile } from '../../src/apps/vedette-cli/password-file.js';
+import { readPasswordFile } from '../../src/base/config/password-file.js';
 import { credentialsFromText } from '../../src/client/credentials.js';
 import { runCli } from '../../src/apps/vedette-cli/program.js';
 import { startSentinelTopology, type StartedSentinelTopology } from '../../src/index.js';

@@ -191,6 +191,9 @@ describe('vedette up sentinel', () => {
     for (const name of [...Object.keys(bin).filter((each) => each !== 'vedette'), ...FAULTS]) {
       expect(terminal.output).toMatch(new RegExp(`^  ${name}  +\\w+ \\w+`, 'm'));
     }
+    expect(terminal.output).toMatch(
+      /^Start a group.*\n  vedette up .*\n\nUsage: [^]*\nCommands to test.*\n  up /,
+    );
     expectFitting(terminal.output);
   });
 

@@ -5,7 +5,7 @@
 import type { Password } from '../../client/credentials.js';
 import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { PasswordFileError, readPasswordFile } from './password-file.js';
+import { PasswordFileError, readPasswordFile } from '../../base/config/password-file.js';
 
 /** The values of the flags, as text. */
 export interface LoginFlags {

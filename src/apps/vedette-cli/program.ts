@@ -18,7 +18,7 @@ import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
 import { parseCommandLine, type CliOptions } from './options.js';
 import { writeOwnText } from './own-text.js';
-import { PasswordFileError } from './password-file.js';
+import { PasswordFileError } from '../../base/config/password-file.js';
 import { readPassword } from './password.js';
 import { Preferences } from './preferences.js';
 import type { FormatOptions } from './reply-format.js';

@@ -1,7 +1,7 @@
 /** Parses the command line of `vedette`, and prints its errors. */
 import { Command, CommanderError } from 'commander';
 import { BackupError } from '../../operations/backup/errors.js';
-import { PasswordFileError } from '../vedette-cli/password-file.js';
+import { PasswordFileError } from '../../base/config/password-file.js';
 import { TlsFileError } from '../../client/tls-files.js';
 import { withoutPasswords } from '../../base/config/hidden-passwords.js';
 import { VEDETTE_VERSION } from '../../base/config/version.js';

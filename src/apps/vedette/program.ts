@@ -14,24 +14,41 @@ import { addGroupCommands } from './serve/group-commands.js';
 import { addServeCommand } from './serve/serve-command.js';
 import { addUpCommands } from './up/up-command.js';
 
+const EXAMPLE = `Start a group on this machine, and kill its master in the dashboard:
+  vedette up sentinel --demo --watch
+`;
+
 /** Runs `vedette` with its command-line arguments. Resolves to the exit status. */
 export function runVedette(platform: Platform, terminal: Terminal, args: readonly string[]): Promise<number> {
   return runCommandLine(terminal, args, (program, onStatus) => {
-    addServeCommand(program, platform, onStatus);
-    addGroupCommands(program, platform, terminal, onStatus);
+    program.addHelpText('before', EXAMPLE);
 
+    program.commandsGroup('Commands to test a service against failovers:');
     const upCommand = program.command('up').description('start a topology of local processes');
     addUpCommands(upCommand, platform, terminal, onStatus);
     addControlCommands(program, platform, terminal);
+    addCompareCommand(program, platform, terminal, onStatus);
 
-    addProxyCommand(program, platform);
+    program.commandsGroup('Commands to monitor any group or cluster:');
     addMonitoringCommands(program, platform, terminal, onStatus);
 
+    program.commandsGroup('Commands for the clients of sentinels and clusters:');
+    addProxyCommand(program, platform);
+    addDiscoverCommand(program, platform, terminal, onStatus);
+
+    program.commandsGroup('Commands to run a self-managing group:');
+    addServeCommand(program, platform, onStatus);
+    addGroupCommands(program, platform, terminal, onStatus);
+
+    program.commandsGroup('Commands to back up and migrate:');
     addBackupCommand(program, platform, terminal, onStatus);
     addRestoreCommands(program, platform, terminal, onStatus);
     addMigrateCommands(program, platform, terminal, onStatus);
 
-    addDiscoverCommand(program, platform, terminal, onStatus);
-    addCompareCommand(program, platform, terminal, onStatus);
+    // The subcommands exist already, so they do not inherit this.
+    program.configureHelp({
+      visibleCommands: ({ commands }) => [...commands],
+      subcommandTerm: (command) => command.name(),
+    });
   });
 }

@@ -1,7 +1,7 @@
 /** The options of the commands that listen for HTTP. */
 import type { Command } from 'commander';
 import { readSecrets, secretFile } from '../vedette-cli/logins.js';
-import { PasswordFileError } from '../vedette-cli/password-file.js';
+import { PasswordFileError } from '../../base/config/password-file.js';
 import { watchFiles } from '../../client/watched-files.js';
 import { createLogger } from '../../base/log/logger.js';
 import type { Route } from '../../operations/monitoring/web/site.js';

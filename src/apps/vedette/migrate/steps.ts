@@ -24,7 +24,7 @@ import { describeClone } from '../../../operations/migration/target/ownership.js
 import { TargetState } from '../../../operations/migration/target/state.js';
 import { unfenceSource } from '../../../operations/migration/unfence.js';
 import { verify, type KeyName, type Verification } from '../../../operations/migration/verify.js';
-import { PasswordFileError } from '../../vedette-cli/password-file.js';
+import { PasswordFileError } from '../../../base/config/password-file.js';
 import { isConfirmed } from '../confirmation.js';
 import { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';

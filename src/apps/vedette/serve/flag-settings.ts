@@ -1,7 +1,7 @@
 /** Makes the settings of a member from its flags, and names each mistake in them. */
 import { join } from 'node:path';
 import { readSecrets } from '../../vedette-cli/logins.js';
-import { PasswordFileError } from '../../vedette-cli/password-file.js';
+import { PasswordFileError } from '../../../base/config/password-file.js';
 import { credentialsFromText } from '../../../client/credentials.js';
 import { watchFiles } from '../../../client/watched-files.js';
 import { loadConfig, type LoadedLines } from '../../../base/config/config-file.js';

@@ -75,6 +75,14 @@ export class Acl {
       );
   }
 
+  /** Sets a `requirepass` that no rewrite puts into the configuration file. Called before {@link loadAtStart}. */
+  useUnsavedPassword(password: string): void {
+    const { config } = this.server;
+    config.assign('requirepass', password);
+    config.leaveOutOfRewrites('requirepass', () => true);
+    this.setPassword(this.defaultUser, password);
+  }
+
   /** All users, by name. */
   all(): User[] {
     return [...this.users.values()].sort((a, b) => (a.name < b.name ? -1 : 1));

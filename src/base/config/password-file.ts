@@ -1,9 +1,9 @@
 /** The one reader of password files. Each line is a password, and the first one is the preferred one. */
-import type { ChangeLog } from '../../client/watched-files.js';
-import { textOfFile } from '../../base/config/file-text.js';
-import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
-import type { Disk } from '../../base/platform/platform.js';
-import { systemErrorText } from '../../base/platform/system-errors.js';
+import type { Logger } from '../log/logger.js';
+import { decodeEscaping } from '../platform/escaped-bytes.js';
+import type { Disk } from '../platform/platform.js';
+import { systemErrorText } from '../platform/system-errors.js';
+import { textOfFile } from './file-text.js';
 
 /** A password file cannot be read. */
 export class PasswordFileError extends Error {
@@ -25,7 +25,7 @@ const COMMENT = /^\s*(#|\/\/|;)/;
 export function readPasswordFile(
   disk: Pick<Disk, 'readFileSync'>,
   path: string,
-  log: Pick<ChangeLog, 'warning'>,
+  log: Pick<Logger, 'warning'>,
 ): PasswordFile {
   let bytes: Buffer;
   try {

@@ -1,0 +1,77 @@
+/**
+ * The lines `sentinel requirepass-file`, `sentinel sentinel-pass-file` and `sentinel auth-pass-file`. Their files are read at the
+ * start, and override the directives without `-file`, which are then kept out of the configuration file.
+ *
+ * No command sets them, because a client could otherwise make a sentinel send any file's first line to a server.
+ */
+import { ConfigFileError, type ConfigLine } from '../../base/config/errors.js';
+import { PasswordFileError, readPasswordFile } from '../../base/config/password-file.js';
+import type { OptionLines } from '../../base/config/rewriter.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { bytesFromText, textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
+
+/** The number of words in each line. The last one is the path. */
+const WORD_COUNTS: ReadonlyMap<string, number> = new Map([
+  ['requirepass-file', 3],
+  ['sentinel-pass-file', 3],
+  ['auth-pass-file', 4],
+]);
+
+export class PasswordFiles {
+  /** The `sentinel` lines, with the passwords in place of their files. */
+  readonly lines: readonly ConfigLine[];
+  /** Null without such a file. */
+  readonly requirepass: string | null = null;
+  /** The options whose values are not saved, such as `sentinel auth-pass mymaster`. */
+  private readonly unsaved = new Set<string>();
+
+  /** @throws ConfigFileError */
+  constructor(lines: readonly ConfigLine[], disk: Pick<Disk, 'readFileSync'>, log: Pick<Logger, 'warning'>) {
+    const nameOf = ({ words }: ConfigLine): string => toLowerAscii(words[1] ?? '');
+    const namesFile = (line: ConfigLine): boolean => WORD_COUNTS.get(nameOf(line)) === line.words.length;
+    const resolved: ConfigLine[] = [];
+    for (const line of lines.filter(namesFile)) {
+      const password = passwordOf(line, disk, log);
+      const option = ['sentinel', nameOf(line).replace(/-file$/, ''), ...line.words.slice(2, -1)];
+      if (option[1] === 'requirepass') {
+        this.requirepass = password;
+      } else {
+        this.unsaved.add(option.join(' '));
+        // An error shows the text of its line, which still has the path.
+        resolved.push({ ...line, words: [...option, password] });
+      }
+    }
+    this.lines = [...lines.filter((line) => !namesFile(line)), ...resolved];
+  }
+
+  /** Removes these passwords from the lines of a rewrite, and the files of masters that are no longer monitored. */
+  rewritten(options: OptionLines[], formerMasters: Iterable<string>): OptionLines[] {
+    const removed = [...formerMasters].map((name) => ({
+      option: `sentinel auth-pass-file ${name}`,
+      lines: [],
+    }));
+    return [
+      ...options.map((each) => (this.unsaved.has(each.option) ? { option: each.option, lines: [] } : each)),
+      ...removed,
+    ];
+  }
+}
+
+/** An empty file is refused, because it would leave the sentinel open. */
+function passwordOf(
+  line: ConfigLine,
+  disk: Pick<Disk, 'readFileSync'>,
+  log: Pick<Logger, 'warning'>,
+): string {
+  const path = textFromBytes(line.words.at(-1)!);
+  try {
+    const password = readPasswordFile(disk, path, log).passwords.at(0);
+    if (password === undefined) throw new PasswordFileError(`${path} has no password`);
+    return bytesFromText(password);
+  } catch (error) {
+    throw error instanceof PasswordFileError
+      ? new ConfigFileError(bytesFromText(error.message), line)
+      : error;
+  }
+}
