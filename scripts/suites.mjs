@@ -70,8 +70,8 @@ export const PARTS = {
     'interoperability cluster-migration cluster-dialects listpack-borders',
     'sentinel-libraries script-clients log-resumption tls-renewal',
   ),
-  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette.
-  mistakes: within('integration/mistakes', 'redis vedette'),
+  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette, and the dashboard each fault.
+  mistakes: [...within('integration/mistakes', 'redis vedette'), 'integration/dashboard-faults'],
   // Restores, MinIO and the faults of other providers, and a careless operator in virtual time.
   backups: ['simulation/backups/', ...within('integration/backup', 'drill places providers restore whole')],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
