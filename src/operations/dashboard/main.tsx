@@ -89,7 +89,7 @@ function Page() {
             <>
               <h2>Exposure</h2>
               <p>
-                {status.exposure} <code>vedette status --harden</code> prints the steps that reduce it.
+                {status.exposure} <code>vedette status --harden</code> shows how to reduce it.
               </p>
             </>
           )}

@@ -76,9 +76,7 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   if (hidden > 0)
     remarks.push(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
   if (status.exposure !== undefined)
-    remarks.push(
-      `${screen.colors.bold('Exposure:')} ${status.exposure} --harden prints the steps that reduce it.`,
-    );
+    remarks.push(`${screen.colors.bold('Exposure:')} ${status.exposure} --harden shows how to reduce it.`);
   if (status.backup !== undefined)
     remarks.push(`${screen.colors.bold('Backup:')} ${backupText(status.backup)}`);
   const consistency = consistencyText(status);
