@@ -129,7 +129,9 @@ export class LogClaims {
   }
 }
 
+/** `synced` is stored as `journaled`, so that a release which cannot read the AOF's journal finds no claim. */
 export function writtenClaim(claim: LogClaim | null): object | undefined {
+  if (claim?.kind === 'synced') return { ...claim, kind: 'journaled' };
   return claim?.kind === 'stopped'
     ? { ...claim, history: writtenHistory(claim.history) }
     : (claim ?? undefined);
@@ -142,6 +144,6 @@ export function readClaim(value: unknown): LogClaim | null {
   const history = readHistory(value.history);
   if (kind === 'stopped' && history !== null) return { kind, history };
   if (typeof log !== 'string') return null;
-  if (kind === 'synced') return { kind, log };
+  if (kind === 'synced' || kind === 'journaled') return { kind: 'synced', log };
   return kind === 'written' && typeof cache === 'string' ? { kind, log, cache } : null;
 }

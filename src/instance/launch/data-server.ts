@@ -28,7 +28,7 @@ import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
-import { checkFailedSyncs } from '../../replication/group/failed-sync-claim.js';
+import { checkCrashedLog } from '../../replication/group/crashed-log.js';
 import { checkLogLength } from '../../replication/group/truncated-log.js';
 
 export interface DataService extends Service {
@@ -111,7 +111,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
           loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
         );
       };
-      const claimProblem = checkFailedSyncs(server, persistence.aof);
+      const claimProblem = checkCrashedLog(server, persistence.aof);
       if (claimProblem === null) persistence.aof.recover(load);
       else load(claimProblem);
       warmUpConfigRewrite(server);

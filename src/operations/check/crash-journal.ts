@@ -42,8 +42,9 @@ export class CrashJournal {
       if (state === 'mismatch' || (state === 'complete' && !isLocked)) return null;
       const error = await new Promise<Error | null>((resolve) => replay.apply(resolve));
       // The next start replaces a file whose fsync has failed, and may need the journal for that.
-      if (error !== null || !isLocked || new FailedSyncs(disk, () => manifestPath).list().length > 0)
-        return error;
+      const isNeeded =
+        replay.mayHaveOtherWrites || new FailedSyncs(disk, () => manifestPath).list().length > 0;
+      if (error !== null || !isLocked || isNeeded) return error;
       return new Promise((resolve) => removeJournal(disk, manifestPath, resolve));
     });
   }

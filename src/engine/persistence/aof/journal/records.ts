@@ -61,9 +61,7 @@ export function encodeRecord(target: Buffer, sequence: number, offset: number, w
  * because a write is journaled only when all earlier ones are durable.
  */
 export function lastJournaledBytes(segments: readonly Buffer[]): JournaledBytes | null {
-  const records = segments
-    .flatMap(decodeSegment)
-    .sort((a, b) => a.sequence - b.sequence || a.offset - b.offset);
+  const records = segments.flatMap(decodeSegment).sort(byPosition);
   const start = records.findLastIndex((record, index) => index === 0 || !follows(record, records[index - 1]));
   if (start === -1) return null;
   return { ...records[start], bytes: Buffer.concat(records.slice(start).map(({ bytes }) => bytes)) };
@@ -73,21 +71,46 @@ function follows({ sequence, offset }: JournaledBytes, earlier: JournaledBytes):
   return sequence === earlier.sequence && offset === earlier.offset + earlier.bytes.length;
 }
 
-/** What remains of an earlier lap may be the middle of a client's value, so only the lap of the first record counts. */
+/**
+ * Whether a valid record lies behind an invalid one of its lap. Each is synced before the next is written, so that is no torn write. Only
+ * the first record of a new lap can leave the rest of the former lap like that, and then the other segment has later records.
+ */
+export function isCorruptJournal(segments: readonly Buffer[]): boolean {
+  const decoded = segments.map(decodeSegment);
+  return segments.some((segment, index) => {
+    const validBytes = decoded[index].reduce((sum, { bytes }) => sum + recordBytes(bytes.length), 0);
+    const latest = decoded.flat().sort(byPosition).at(-1);
+    for (let start = validBytes + BLOCK_BYTES; start < segment.length; start += BLOCK_BYTES) {
+      const stranded = decodeRecord(segment, start);
+      if (stranded !== null) return latest === undefined || byPosition(stranded, latest) > 0;
+    }
+    return false;
+  });
+}
+
+function byPosition(a: JournaledBytes, b: JournaledBytes): number {
+  return a.sequence - b.sequence || a.offset - b.offset;
+}
+
 function decodeSegment(segment: Buffer): JournaledBytes[] {
   const records: JournaledBytes[] = [];
-  const lap = segment.subarray(0, LAP_BYTES);
-  for (let start = 0; start + HEADER_BYTES <= segment.length;) {
-    const record = segment.subarray(start);
-    const length = record.readUInt32LE(LENGTH_AT);
-    if (length === 0 || HEADER_BYTES + length > record.length) break;
-    const bytes = record.subarray(HEADER_BYTES, HEADER_BYTES + length);
-    const prefixChecksum = record.readInt32LE(PREFIX_CHECKSUM_AT);
-    const checksum = extendChecksum(extendChecksum(prefixChecksum, bytes), record, 0, CHECKSUM_AT);
-    if (checksum !== record.readInt32LE(CHECKSUM_AT) || !lap.equals(record.subarray(0, LAP_BYTES))) break;
-    const sequence = record.readUIntLE(SEQUENCE_AT, WIDE_BYTES);
-    records.push({ sequence, offset: record.readUIntLE(OFFSET_AT, WIDE_BYTES), prefixChecksum, bytes });
-    start += recordBytes(length);
+  for (let start = 0, record; (record = decodeRecord(segment, start)) !== null;) {
+    records.push(record);
+    start += recordBytes(record.bytes.length);
   }
   return records;
+}
+
+/** What remains of an earlier lap may be the middle of a client's value, so only the lap of the first record counts. */
+function decodeRecord(segment: Buffer, start: number): JournaledBytes | null {
+  const record = segment.subarray(start);
+  if (record.length < HEADER_BYTES || record.compare(segment, 0, LAP_BYTES, 0, LAP_BYTES) !== 0) return null;
+  const length = record.readUInt32LE(LENGTH_AT);
+  if (length === 0 || HEADER_BYTES + length > record.length) return null;
+  const bytes = record.subarray(HEADER_BYTES, HEADER_BYTES + length);
+  const prefixChecksum = record.readInt32LE(PREFIX_CHECKSUM_AT);
+  const checksum = extendChecksum(extendChecksum(prefixChecksum, bytes), record, 0, CHECKSUM_AT);
+  if (checksum !== record.readInt32LE(CHECKSUM_AT)) return null;
+  const sequence = record.readUIntLE(SEQUENCE_AT, WIDE_BYTES);
+  return { sequence, offset: record.readUIntLE(OFFSET_AT, WIDE_BYTES), prefixChecksum, bytes };
 }

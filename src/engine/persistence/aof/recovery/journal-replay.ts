@@ -8,7 +8,7 @@ import { isSystemError } from '../../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../../base/resp/ascii.js';
 import { EMPTY_CHECKSUM, extendChecksum } from '../checksum.js';
 import { presentSegments } from '../journal/files.js';
-import { lastJournaledBytes, type JournaledBytes } from '../journal/records.js';
+import { isCorruptJournal, lastJournaledBytes, type JournaledBytes } from '../journal/records.js';
 import type { Manifest } from '../manifest.js';
 import { FailedSyncs } from './failed-syncs.js';
 import { readRange } from './read-file.js';
@@ -28,6 +28,7 @@ export type JournalState = 'obsolete' | 'missing' | 'mismatch' | 'complete' | 's
 export class JournalReplay {
   /** The result of {@link compare}. */
   state: JournalState = 'obsolete';
+  private isCorrupt = false;
   private target: { readonly path: string; readonly journaled: JournaledBytes } | null = null;
 
   /** @param report gets a sentence for the operator */
@@ -36,6 +37,11 @@ export class JournalReplay {
     private readonly manifestPath: string,
     private readonly report: (text: string) => void,
   ) {}
+
+  /** The journal must be kept, although it cannot be used any further. */
+  get mayHaveOtherWrites(): boolean {
+    return this.state === 'mismatch' || this.isCorrupt;
+  }
 
   /** Up to here the increment is durable after {@link apply}. */
   syncedBytesOf(sequence: number): number {
@@ -48,13 +54,15 @@ export class JournalReplay {
     const { disk, manifestPath } = this;
     let journaled: JournaledBytes | null;
     try {
-      journaled = lastJournaledBytes(
-        presentSegments(disk, manifestPath).map((path) => disk.readFileSync(path)),
-      );
+      const segments = presentSegments(disk, manifestPath).map((path) => disk.readFileSync(path));
+      journaled = lastJournaledBytes(segments);
+      this.isCorrupt = isCorruptJournal(segments);
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return done(error);
     }
+    if (this.isCorrupt)
+      this.report('The AOF journal is corrupt, so the AOF may lack the last synced writes.');
     if (journaled === null) return done(null);
     const { sequence } = journaled;
     if (sequence > incrementSequence) return this.noteMismatch(manifestPath, done);

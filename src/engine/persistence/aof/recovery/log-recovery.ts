@@ -39,14 +39,14 @@ export class LogRecovery {
     } catch (error) {
       if (error instanceof ManifestError) return done(error.report.join('\n'));
       if (!isSystemError(error)) throw error;
-      return done(describe(error));
+      return done(describeRecoveryError(error));
     }
     // The journal stays with the files of a log whose manifest is missing.
     if (isEmptyManifest(directory.manifest)) return done(null);
     const end: Done = (error) => {
       server.beginTurn();
       loading.end();
-      done(error && describe(error));
+      done(error && describeRecoveryError(error));
     };
     loading.begin(0, false);
     const repair: Done = (error) => (error === null ? this.replace(failures, end) : end(error));
@@ -58,7 +58,7 @@ export class LogRecovery {
 
   private cleanUp(done: Done): void {
     const { directory, replay } = this;
-    if (replay.state !== 'mismatch') return directory.forgetCrash(done);
+    if (!replay.mayHaveOtherWrites) return directory.forgetCrash(done);
     replay.setAside((error) => (error === null ? directory.forgetCrash(done) : done(error)));
   }
 
@@ -79,7 +79,7 @@ export class LogRecovery {
 }
 
 /** A member of `vedette serve` replaces files that cannot be read, and waits for a disk that cannot be written. */
-function describe(error: NodeJS.ErrnoException): string {
+export function describeRecoveryError(error: NodeJS.ErrnoException): string {
   const isUnreadable = error.syscall === 'read' || error.syscall === 'open';
   return `Can't ${isUnreadable ? 'read' : 'repair'} the AOF: ${systemErrorText(error)}`;
 }

@@ -78,6 +78,16 @@ describe('after a power failure', () => {
     expect(server.file('journal-a.unused') + server.file('journal-b.unused')).toContain('last');
   });
 
+  it('a corrupt record before valid ones is reported, and the journal is kept', () => {
+    const server = withJournaledWrite();
+    for (const key of ['later', 'latest']) server.call('SET', key, '1');
+    losePower();
+    for (const name of ['journal-a', 'journal-b'])
+      server.disk.put(`${PREFIX}.${name}`, server.file(name).replace('journaled', 'corrupted'));
+    expect(start().logged.join('\n')).toContain('The AOF journal is corrupt');
+    expect(journalFiles()).toEqual(['appendonly.aof.journal-a.unused', 'appendonly.aof.journal-b.unused']);
+  });
+
   it('an edit of the journaled part is not overwritten', () => {
     const server = withJournaledWrite();
     server.process.kill();
@@ -108,6 +118,7 @@ describe('after a power failure', () => {
       let acknowledged = 0;
       for (let life = 0; life < 3; life++) {
         const server = start();
+        expect(server.logged.join('\n'), `seed ${seed}`).not.toContain('corrupt');
         const kept = Number(server.call('LLEN', 'list'));
         expect(kept, `seed ${seed}`).toBeGreaterThanOrEqual(acknowledged);
         acknowledged = kept;
