@@ -190,6 +190,17 @@ describe('a failover that does not come has its reason, and its commands work', 
   });
 });
 
+test('sentinels in TILT mode are waited for, and not overruled', async () => {
+  const bench = started();
+  for (const name of SENTINELS) bench.world.pause(name);
+  bench.world.advance(4000);
+  for (const name of SENTINELS) bench.world.resume(name);
+  bench.world.kill('server-1');
+  bench.world.advance(3000);
+  const cause = (await statusOf(bench)).causes.find(({ codes }) => codes.includes('stuck-failover'));
+  expect(cause).toMatchObject({ advice: [expect.stringContaining('TILT')], commands: [] });
+});
+
 describe('a server that answers', () => {
   test.each([
     ['standalone', 'Sentinels monitor'],
@@ -270,6 +281,15 @@ describe('a monitor', () => {
     for (const name of SENTINELS.slice(1)) bench.world.restart(name);
     await pass(bench, 5000);
     expect(monitor.status.health, printed(monitor.status)).toBe('healthy');
+  });
+
+  test('names a split brain in the headline while all sentinels are down', async () => {
+    const bench = started();
+    const monitor = await watching(bench);
+    for (const name of SENTINELS) bench.world.kill(name);
+    bench.call('server-2', 'REPLICAOF', 'NO', 'ONE');
+    await pass(bench, 3000);
+    expect(headlineOf(monitor.status, 0).join(' ')).toContain('Split brain');
   });
 
   test('shows the nodes of a cluster that has failed completely', async () => {

@@ -27,6 +27,9 @@ function outage(scene: Scene): string {
   const isCluster = readings.mode === 'cluster';
   if (stopped.length === 0) {
     if (topology.sentinels.length > 0 && topology.sentinels.every(({ isAlive }) => !isAlive)) {
+      const split = groups.flatMap(({ risks }) => risks).find(({ code }) => code === 'split-brain');
+      if (split !== undefined)
+        return `${split.title}, so decide whose data to keep before you start a sentinel.`;
       const running = enumerated(groups.map(({ master }) => master.name));
       return `Clients that need the sentinels find no master, although ${running} ${groups.length === 1 ? 'is' : 'are'} running.`;
     }

@@ -77,6 +77,12 @@ function reasonOf({ verdict, replicaObstacle, electors }: JudgedGroup, replica: 
 function promotionSteps(group: JudgedGroup, replica: Candidate, shell: Shell): Step[] {
   const { master, replicas, votes, limits, replicaObstacle, electors, name } = group;
   const lacksVotes = votes.working < votes.needed;
+  if (lacksVotes && group.voters.some(({ answer }) => answer?.info.get('sentinel_tilt') === '1'))
+    return [
+      advice(
+        'A sentinel leaves TILT mode 30 seconds after its last pause or clock jump. Wait, and check again.',
+      ),
+    ];
   const isRefused = replicaObstacle !== null;
   const missing = [master, ...replicas].filter(({ isAlive }) => !isAlive);
   // Time alone is no reason to give up the writes of a durable group.
