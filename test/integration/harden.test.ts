@@ -119,6 +119,17 @@ test('after an interruption the remaining steps are printed', async () => {
   expect(await healthyStatus(deployment)).toContain('No acknowledged write would be lost');
 });
 
+test('a replica of a replica gets no steps', async () => {
+  const deployment = deployed('vedette');
+  await deployment.startGroup({ servers: [QUICK_SYNC] });
+  await healthyStatus(deployment);
+  const [, middle, last] = deployment.servers;
+  await last.call('REPLICAOF', ...wordsOf(middle).split(' '));
+  await deployment.untilInfo(middle, /state=online/);
+  const { exit, output } = await vedette('status', '--harden', ...deployment.flags);
+  expect([exit, output]).toEqual([1, expect.stringMatching(/^No steps are safe now\./)]);
+});
+
 test('stock servers get only what they support, and sentinels with their own password are not called open', async () => {
   const deployment = deployed('vedette');
   const start = async (name: string, lines: readonly string[]): Promise<Member> => {

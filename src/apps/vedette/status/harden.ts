@@ -17,9 +17,7 @@ const OF_SINGLE_SERVER =
 export async function harden(access: Access, screen: Screen, flags: TargetFlags): Promise<number> {
   const hardening = await plan(access, flags);
   if (typeof hardening === 'string') {
-    screen.error(
-      wrap(`No steps are safe now. ${hardening} Run this command without --harden, and fix that first.`),
-    );
+    screen.error(wrap(`No steps are safe now. ${hardening} Fix that first.`));
     return 1;
   }
   if (screen.isJson) screen.json(hardening);

@@ -3,7 +3,7 @@ import { enumerated } from '../../../base/text/format.js';
 import { topologyOf } from '../model/assess.js';
 import { addressesOf, allServers, serversOf } from '../model/findings/rule.js';
 import type { Finding, Status } from '../model/status.js';
-import { settingOf, type Group, type Peer } from '../model/topology.js';
+import { settingOf, type Group, type Peer, type Server } from '../model/topology.js';
 import type { Survey } from '../reading/survey.js';
 import type { OpenAccess } from './open-access.js';
 import { peerUsersOf, planHardening } from './plan.js';
@@ -30,6 +30,9 @@ export async function hardeningOf(
   );
   if (unready.length > 0)
     return `The steps need every instance, and would miss ${enumerated(unready.map(({ address }) => address))}.`;
+  const chained = topology.groups.find(isChained);
+  if (chained !== undefined)
+    return `Not all replicas follow ${chained.master.address} directly, so they could not acknowledge its writes. REPLICAOF repoints them.`;
   const facts = new Map<Peer, ServerFacts>();
   for (const peers of readings.mode === 'cluster' ? [allServers(topology)] : topology.groups.map(serversOf)) {
     const users = peerUsersOf(peers);
@@ -45,4 +48,9 @@ export async function hardeningOf(
 function isSwitching(group: Group): boolean {
   const values = serversOf(group).map((server) => settingOf(server, 'min-replicas-to-acknowledge'));
   return !values.includes(null) && values.includes('0') && values.some((value) => value !== '0');
+}
+
+function isChained({ master, replicas }: Group): boolean {
+  const followersOf = ({ info }: Server): number => Number(info.get('connected_slaves') ?? 0);
+  return followersOf(master) < replicas.length && replicas.some((replica) => followersOf(replica) > 0);
 }

@@ -99,12 +99,10 @@ export class Script {
       `Save the settings. If the files are read-only or generated, put these lines into their source instead: ${linesAt(withFile)}.`,
       withFile.map((server) => this.command(server, ['CONFIG', 'REWRITE'])),
     );
-    if (without.length > 0)
-      this.note(
-        (names) =>
-          `There is no configuration file at ${names}. Add these settings to the command line, or a restart undoes them: ${linesAt(without)}.`,
-        without,
-      );
+    if (without.length > 0) {
+      const rest = `There is no configuration file at ${enumerated(addressesOf(without))}. Add these settings to the command line, or a restart undoes them: ${linesAt(without)}.`;
+      this.step('Fail, because one step is left to you.', [`${line(['echo', rest])} >&2`, 'false']);
+    }
     const { server, sentinel } = this.permissions;
     return {
       steps: [...this.steps].map(([text, commands]) => ({ text, commands })),
