@@ -92,7 +92,8 @@ testMutations([
           },
       ),
     plan: losesPowerAfterCopy,
-    rules: ['log-position'],
+    // The server may also refuse to start.
+    rules: ['log-position', 'recovery'],
   },
   {
     name: 'a received snapshot becomes the base of the log with a command after its end',

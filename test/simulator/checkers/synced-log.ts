@@ -35,9 +35,10 @@ export function checkSyncedLog(scene: Scene): void {
       );
   });
   scene.on('fault-begins', ({ kind }) => (areFilesChanged ||= kind === 'damage'));
-  scene.on('start-failed', ({ name }, problem) => {
+  scene.on('start-failed', ({ name, host }, problem) => {
+    if (areFilesChanged || scene.troubledMachines.has(host.name)) return;
     // Other servers stay down, which `recovery` reports.
-    if (scene.machines !== null && !areFilesChanged && CORRUPTION.test(problem))
+    if (scene.machines !== null && CORRUPTION.test(problem))
       scene.violate('synced-log', `${name} cannot load files that nobody has changed: ${problem}`);
   });
 }
