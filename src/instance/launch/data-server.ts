@@ -28,8 +28,8 @@ import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
-import { checkCrashedLog } from '../../replication/group/crashed-log.js';
-import { checkLogLength } from '../../replication/group/truncated-log.js';
+import { checkFailedSyncs } from '../../replication/group/failed-sync-claim.js';
+import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-log.js';
 
 export interface DataService extends Service {
   /** Null outside cluster mode. */
@@ -111,8 +111,8 @@ export function composeDataServer(parts: ServiceParts): DataService {
           loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
         );
       };
-      const claimProblem = checkCrashedLog(server, persistence.aof);
-      if (claimProblem === null) persistence.aof.recover(load);
+      const claimProblem = checkFailedSyncs(server, persistence.aof);
+      if (claimProblem === null) persistence.aof.recover(load, () => giveUpClaim(server));
       else load(claimProblem);
       warmUpConfigRewrite(server);
       learnAddressesOfGroup(server, replication);

@@ -12,6 +12,11 @@ import { GroupFile } from './group-file.js';
 
 const ACCEPT_ADVICE = 'To continue without them, run vedette-check-aof --accept-edits <filename.manifest>';
 
+/** The server then starts as a recovering one. @throws the system's error */
+export function giveUpClaim({ config, platform: { disk } }: Server): void {
+  new GroupFile(disk, disk.absolutePath(config.values['durable-group-file'])).editSync(withoutClaim);
+}
+
 /** Returns the reason why the server must not start, or null. */
 export function checkLogLength(server: Server, { directory, watermark }: Aof): string | null {
   if (!usesWatermark(server)) return null;
@@ -28,7 +33,7 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)
       return server.administration === null ? `${loss.text}. ${ACCEPT_ADVICE}` : loss.text;
     // The watermark goes last, so that a crash in between does not erase the evidence.
-    new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
+    giveUpClaim(server);
     disk.unlinkSync(directory.watermark.path);
     if (isOnlyCopy && isRestoredCopy) {
       server.log.warning(

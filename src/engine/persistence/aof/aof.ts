@@ -245,8 +245,8 @@ export class Aof implements RewrittenLog {
   }
 
   /** Repairs what a crash has left. It precedes anything else that reads the files. @param done gets the problem, or null */
-  recover(done: (problem: string | null) => void): void {
-    new LogRecovery(this.server, this.directory, this.loading).run(done);
+  recover(done: (problem: string | null) => void, onPossibleLoss = (): void => undefined): void {
+    new LogRecovery(this.server, this.directory, this.loading, onPossibleLoss).run(done);
   }
 
   private loadAndOpen(done: (problem: string | null, position: StreamPosition | null) => void): void {

@@ -21,6 +21,8 @@ export class LogRecovery {
     private readonly server: Server,
     private readonly directory: LogDirectory,
     private readonly loading: Loading,
+    /** Called before a journal is set aside that is corrupt or does not match. It may throw the system's error. */
+    private readonly onPossibleLoss: () => void,
   ) {
     const { platform, log } = server;
     this.replay = new JournalReplay(platform.disk, directory.manifestPath, (text) => log.warning(text));
@@ -39,14 +41,14 @@ export class LogRecovery {
     } catch (error) {
       if (error instanceof ManifestError) return done(error.report.join('\n'));
       if (!isSystemError(error)) throw error;
-      return done(describeRecoveryError(error));
+      return done(describe(error));
     }
     // The journal stays with the files of a log whose manifest is missing.
     if (isEmptyManifest(directory.manifest)) return done(null);
     const end: Done = (error) => {
       server.beginTurn();
       loading.end();
-      done(error && describeRecoveryError(error));
+      done(error && describe(error));
     };
     loading.begin(0, false);
     const repair: Done = (error) => (error === null ? this.replace(failures, end) : end(error));
@@ -59,6 +61,12 @@ export class LogRecovery {
   private cleanUp(done: Done): void {
     const { directory, replay } = this;
     if (!replay.mayHaveOtherWrites) return directory.forgetCrash(done);
+    try {
+      this.onPossibleLoss();
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return done(error);
+    }
     replay.setAside((error) => (error === null ? directory.forgetCrash(done) : done(error)));
   }
 
@@ -79,7 +87,7 @@ export class LogRecovery {
 }
 
 /** A member of `vedette serve` replaces files that cannot be read, and waits for a disk that cannot be written. */
-export function describeRecoveryError(error: NodeJS.ErrnoException): string {
+function describe(error: NodeJS.ErrnoException): string {
   const isUnreadable = error.syscall === 'read' || error.syscall === 'open';
   return `Can't ${isUnreadable ? 'read' : 'repair'} the AOF: ${systemErrorText(error)}`;
 }
