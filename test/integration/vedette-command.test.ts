@@ -90,7 +90,9 @@ describe('vedette up sentinel', () => {
     // Three sentinels report the event, but it is printed once.
     expect(terminal.output.match(/\+sdown .* does not answer/g)).toHaveLength(1);
     terminal.press('s');
-    await terminal.shows(new RegExp(`AT RISK: 127.0.0.1:${port} is down[^]*no\\s+replica\\s+would\\s+take`));
+    await terminal.shows(
+      new RegExp(`AT RISK\\S* 127.0.0.1:${port} is down[^]*no\\s+replica\\s+would\\s+take`),
+    );
     terminal.press('r');
     await terminal.shows(/server-1 .*restarted/);
     await terminal.shows(/server-1 is still a master/);

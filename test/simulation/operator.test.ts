@@ -92,7 +92,11 @@ describe('the families', () => {
       // Some plans have nothing but outages of names, so that nothing justifies a failover.
       const hasOnlyOutages =
         name === 'names' && faults.every(({ kind }) => kind === 'look-ups' || kind === 'cut');
-      if (!hasOnlyOutages) expect(faults).toEqual(expect.arrayContaining([...before[index]!.faults]));
+      // Others have nothing but a blackout and the step that it is aimed at, so that nothing excuses a loss.
+      const hasOnlyBlackout =
+        name === 'blackouts' && faults.length <= 2 && faults.some(({ kind }) => kind === 'outage');
+      if (!hasOnlyOutages && !hasOnlyBlackout)
+        expect(faults).toEqual(expect.arrayContaining([...before[index]!.faults]));
     });
   });
 

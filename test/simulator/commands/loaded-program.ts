@@ -11,6 +11,7 @@ import '../../../src/apps/vedette/serve/access-commands.js';
 import '../../../src/apps/vedette/serve/first-reports.js';
 import '../../../src/apps/vedette/serve/member-access.js';
 import '../../../src/apps/vedette/serve/admin-commands.js';
+import '../../../src/apps/vedette/status/harden.js';
 import '../../../src/apps/vedette/status/history.js';
 import '../../../src/apps/vedette/status/load.js';
 import '../../../src/apps/vedette/status/status.js';

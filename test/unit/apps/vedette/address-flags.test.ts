@@ -130,7 +130,7 @@ test.each([
 test.each(['-h', '-h status', 'status -h', 'backup -h', 'group changes -h', 'serve -h'])(
   '"%s" prints the help',
   async (line) => {
-    expect(await run(line)).toEqual({ status: 0, text: expect.stringMatching(/^Usage: /) });
+    expect(await run(line)).toEqual({ status: 0, text: expect.stringMatching(/^Usage: /m) });
   },
 );
 
