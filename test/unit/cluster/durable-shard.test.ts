@@ -391,7 +391,10 @@ describe('a shard with appendfsync always', () => {
     const names = cluster.runningNames;
     for (const name of names) cluster.losePower(name, false);
     for (const end of ends) end();
-    for (const name of names) cluster.restart(name);
+    // Only this one has to complete its log from the journal, and the others would not wait for that.
+    cluster.restart('r1-2');
+    cluster.advance(100);
+    for (const name of names.filter((each) => each !== 'r1-2')) cluster.restart(name);
     cluster.advance(500);
     expect(untilReplaced(15_000)).toBe('r1-2');
     cluster.untilHolds(() => cluster.call('r1-2', 'GET', KEY) === 'value', 10_000);

@@ -59,7 +59,14 @@ test('the sentences of a member of 0.2.0 are shown like notes with fields', () =
     silent: ['b:6379'],
     best: 'c:6379',
   });
-  const released = reports.map((report) => ({ ...report, typedNotes: undefined }));
+  const released = reports.map((report) => ({
+    ...report,
+    typedNotes: undefined,
+    // That release named each member with its port.
+    notes: report.notes.map((text) =>
+      text.replace(/(?<=(?:data at|answer from|because) )[abc]\b/g, '$&:6379'),
+    ),
+  }));
   expect(released.map(fieldsOf)).toEqual(reports.map(fieldsOf));
 });
 
@@ -112,7 +119,7 @@ test('the log names the master that waits for a replica with all data', () => {
   world.start('b');
   world.advance(12_000);
   expect(logOf(world, 'a')).not.toContain('accept-loss');
-  expect(logOf(world, 'a')).toContain('because too few replicas are in sync with a:6379');
+  expect(logOf(world, 'a')).toContain('because too few replicas are in sync with a');
 });
 
 test('a member says that the masters are spread unevenly, until it has taken its shard back', () => {

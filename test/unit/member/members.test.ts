@@ -62,7 +62,7 @@ describe('a formation', () => {
     world.advance(5000);
     expect([world.isReady('a'), world.notesOf('a')]).toEqual([
       false,
-      ['The group waits, because too few replicas are in sync with a:6379.'],
+      ['The group waits, because too few replicas are in sync with a.'],
     ]);
     untilReady(world, THREE.members);
   });
