@@ -195,7 +195,9 @@ test('the way from a group to a cluster keeps the data and the address', { timeo
   await stopGroup();
   start([
     ...prefix,
-    local('vedette serve --cluster --members $NODES --proxy-only --bind a.example --port 6379'),
+    local(
+      'vedette serve --cluster --members $NODES --proxy-only --bind a.example --port 6379 --dir /var/lib/sidecar',
+    ),
   ]);
   await expect.poll(() => cli('MGET a b c'), PATIENTLY).toBe('1\n2\n3\n');
   expect(await cli('--user app --pass app-secret MGET a b c')).toBe('1\n2\n3\n');
