@@ -6,9 +6,9 @@
 import * as v from 'valibot';
 import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { textIn } from '../directory/server-files.js';
 
-const PRIVATE = 0o600;
 /** The slots share no block. */
 const BLOCK_BYTES = 4096;
 const CHECKSUM_LENGTH = 16;
@@ -43,7 +43,7 @@ export class GenerationsFile {
   writeSync(generations: Generations): void {
     const slot = this.encode(generations);
     this.slotBytes = 0;
-    this.platform.disk.replaceFileSync(this.path, Buffer.concat([slot, slot]), PRIVATE);
+    this.platform.disk.replaceFileSync(this.path, Buffer.concat([slot, slot]), PRIVATE_FILE_MODE);
   }
 
   /** One write at a time. */
@@ -56,7 +56,7 @@ export class GenerationsFile {
       callback(error);
     };
     if (slot.length !== this.slotBytes)
-      return disk.replaceFile(this.path, Buffer.concat([slot, slot]), PRIVATE, finish);
+      return disk.replaceFile(this.path, Buffer.concat([slot, slot]), PRIVATE_FILE_MODE, finish);
     disk.open(this.path, 'update', (openError, file) => {
       if (file === null) return finish(openError);
       const close = (error: Error | null): void => file.close((closeError) => finish(error ?? closeError));

@@ -175,3 +175,8 @@ export function withBase(manifest: Manifest, base: LogFile, kept: number): Manif
 export function withoutHistory(manifest: Manifest, deleted = manifest.history): Manifest {
   return { ...manifest, history: manifest.history.filter((file) => !deleted.includes(file)) };
 }
+
+/** The path with which the names of the other files beside a manifest begin. */
+export function logPathPrefix(manifestPath: string): string {
+  return manifestPath.replace(/\.manifest$/, '');
+}

@@ -2,8 +2,7 @@
 import type { Disk } from '../../../base/platform/platform.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import type { LogDirectory } from './log-directory.js';
-
-const BLOCK_BYTES = 1024 * 1024;
+import { readRange } from './read-range.js';
 
 /** @param done gets the path of the copy, or the system's error */
 export function saveEnd(
@@ -21,26 +20,15 @@ export function saveEnd(
   } catch (error) {
     return done(error as Error);
   }
-  disk.open(directory.pathOf(name), 'read', (openError, source) => {
-    const finish = (outcome: string | Error): void => {
-      source?.close(() => undefined);
-      copy.discard();
-      done(outcome);
-    };
-    if (source === null) return finish(openError!);
-    const copyBlock = (): void =>
-      source.read(BLOCK_BYTES, (readError, bytes) => {
-        if (readError !== null) return finish(readError);
-        try {
-          if (bytes.length > 0) copy.handle.writeSync(bytes);
-          else copy.publishSync(path);
-        } catch (error) {
-          return finish(error as Error);
-        }
-        if (bytes.length > 0) copyBlock();
-        else finish(path);
-      });
-    source.seek(offset);
-    copyBlock();
+  const take = (block: Buffer): void => copy.handle.writeSync(block);
+  readRange(disk, directory.pathOf(name), { start: offset, end: Infinity }, take, (copyError) => {
+    let outcome = copyError ?? path;
+    try {
+      if (copyError === null) copy.publishSync(path);
+    } catch (error) {
+      outcome = error as Error;
+    }
+    copy.discard();
+    done(outcome);
   });
 }

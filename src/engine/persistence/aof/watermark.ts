@@ -11,7 +11,7 @@ import { count, parseJson, type Shaped } from '../../../base/platform/json-shape
 import type { Disk, FileHandle, FileTimes } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from './checksum.js';
-import { isEmptyManifest, type LogFile, type Manifest } from './manifest.js';
+import { isEmptyManifest, logPathPrefix, type LogFile, type Manifest } from './manifest.js';
 
 const LOST_WRITES = 'The AOF has lost synced writes';
 
@@ -53,7 +53,7 @@ export class WatermarkFile {
   ) {}
 
   get path(): string {
-    return `${this.manifestPath().replace(/\.manifest$/, '')}.watermark`;
+    return `${logPathPrefix(this.manifestPath())}.watermark`;
   }
 
   /** Null if the file is missing, torn or from another directory. @throws the system's error */

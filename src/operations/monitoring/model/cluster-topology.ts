@@ -5,7 +5,7 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
 import {
-  isSignOfLife,
+  isResponding,
   type Answer,
   type ClusterView,
   type Reading,
@@ -139,7 +139,7 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
       answer,
       lastAnswer: answer ?? (hasNoAddress ? null : (reading?.lastAnswer ?? null)),
       problem,
-      isAlive: answer !== null || isSignOfLife(problem) || (mayRun && isVouchedFor),
+      isAlive: answer !== null || isResponding(problem) || (mayRun && isVouchedFor),
       isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
       observedMs: (own ?? reading)?.observedMs ?? null,
       lostMs: lostMsOf(hasNoAddress ? undefined : reading, contactsMs),

@@ -1,7 +1,7 @@
 /** Puts the views of all sentinels and the answers of their servers together. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
-import { isSignOfLife, type Answer, type Readings, type SentinelView } from '../reading/reading.js';
+import { isResponding, type Answer, type Readings, type SentinelView } from '../reading/reading.js';
 import { hasLostData, holdAt, holdersAt } from './guards.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
@@ -104,7 +104,7 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
         : (reading?.problem ?? null),
       isAlive:
         answer !== null ||
-        isSignOfLife(reading?.problem) ||
+        isResponding(reading?.problem) ||
         (!isReplaced &&
           (isVouchedFor(known, reading?.problem ?? null) ||
             known.some(({ fields }) => isHeardButUnreachable(fields)))),
@@ -306,7 +306,7 @@ export function serverOf(
     answer,
     lastAnswer,
     problem,
-    isAlive: answer !== null || isSignOfLife(problem) || isVouchedFor(opinions, problem),
+    isAlive: answer !== null || isResponding(problem) || isVouchedFor(opinions, problem),
     isSuspected: isSuspectedByMost(opinions),
     observedMs,
     lastHeardMs: lastHeardIn(opinions, clockShiftMs),

@@ -1,7 +1,7 @@
 /** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
 import { enumerated } from '../../../base/text/format.js';
 import { partsOf } from '../../../client/reply-text.js';
-import { isSignOfLife } from '../reading/reading.js';
+import { isResponding } from '../reading/reading.js';
 import type { Shell } from './advice/shell.js';
 import { advice, type Step } from './advice/step.js';
 import { acceptsWrites } from './facts/fact.js';
@@ -44,7 +44,7 @@ function mayAcceptWrites(server: Server): boolean {
   const { answer, info, problem } = server;
   // One that refuses this program may serve the clients that it has. The sentinels tell its role.
   if (answer === null)
-    return isSignOfLife(problem) && info.get('role') === 'master' && !info.has('durable_state');
+    return isResponding(problem) && info.get('role') === 'master' && !info.has('durable_state');
   // At maxmemory it still accepts the writes that remove data.
   if (acceptsWrites(server).value === false && answer.write?.code !== 'OOM') return false;
   return !lacksReplicas(server) && info.get('cluster_state') !== 'fail' && info.get('loading') !== '1';

@@ -23,7 +23,7 @@ export interface Peer {
   readonly observedMs: number | null;
   /** No voter has heard from it since this wall-clock time, which may be that of the voter's start. Null if they do not tell. */
   readonly lastHeardMs: number | null;
-  /** The time of its last sign of life, if this program or a voter has seen that. */
+  /** When it last responded, if this program or a voter has seen that. */
   readonly lostMs: number | null;
   /** The host name that a node of a cluster announces beside its address. */
   readonly hostname?: string;

@@ -11,7 +11,7 @@ import { Denials } from './denials.js';
 import { numberIn, partsOf, printable, type Fields } from '../../../client/reply-text.js';
 import { askMember, type Ask } from './questions.js';
 import { Trials } from './trials.js';
-import { isSignOfLife, type Answer, type MemberKind, type Problem, type Reading } from './reading.js';
+import { isResponding, type Answer, type MemberKind, type Problem, type Reading } from './reading.js';
 
 export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
 
@@ -155,8 +155,8 @@ export class Probe {
         ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER }
         : await this.withRefusal(problem);
       const { lastAnswer = null, lostMs: lostBeforeMs = null, problem: before } = this.reading ?? {};
-      const wasAlive = earlier !== null || isSignOfLife(before);
-      const lostMs = isSignOfLife(cause) ? null : wasAlive ? observedMs : lostBeforeMs;
+      const wasAlive = earlier !== null || isResponding(before);
+      const lostMs = isResponding(cause) ? null : wasAlive ? observedMs : lostBeforeMs;
       this.reading = { address, kind, answer: null, problem: cause, lastAnswer, observedMs, lostMs };
     }
   }

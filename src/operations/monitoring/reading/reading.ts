@@ -34,7 +34,7 @@ export interface Problem {
 }
 
 /** Whether the member has shown that it runs, although it has not answered the questions. */
-export function isSignOfLife(problem: Problem | null | undefined): boolean {
+export function isResponding(problem: Problem | null | undefined): boolean {
   return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
 }
 
@@ -162,7 +162,7 @@ export interface Reading {
   readonly lastAnswer: Answer | null;
   /** When it was last asked, on the wall clock. */
   readonly observedMs: number;
-  /** When it first gave no sign of life after it had given one, on the wall clock; null if this program has not seen that. */
+  /** When it stopped responding, on the wall clock; null if this program has not seen that. */
   readonly lostMs: number | null;
 }
 

@@ -2,9 +2,10 @@
 import { dirname } from 'node:path';
 import type { Disk } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
+import { logPathPrefix } from '../manifest.js';
 
 export function segmentPaths(manifestPath: string): string[] {
-  return ['a', 'b'].map((letter) => `${manifestPath.replace(/\.manifest$/, '')}.journal-${letter}`);
+  return ['a', 'b'].map((letter) => `${logPathPrefix(manifestPath)}.journal-${letter}`);
 }
 
 export function presentSegments(disk: Disk, manifestPath: string): string[] {

@@ -7,6 +7,7 @@
 import { basename, dirname } from 'node:path';
 import type { Disk, FileHandle } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
+import { logPathPrefix } from '../manifest.js';
 
 const SUFFIX = /^\.(\d+)\.failed-sync-(\d+)$/;
 
@@ -57,6 +58,6 @@ export class FailedSyncs {
   }
 
   private get prefix(): string {
-    return this.manifestPath().replace(/\.manifest$/, '');
+    return logPathPrefix(this.manifestPath());
   }
 }

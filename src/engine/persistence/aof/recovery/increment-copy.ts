@@ -10,7 +10,7 @@ import { FileChecksums } from '../file-checksums.js';
 import type { LogDirectory } from '../log-directory.js';
 import type { LogFile } from '../manifest.js';
 import { saveEnd } from '../truncated-end.js';
-import { readRange } from './read-file.js';
+import { readRange } from '../read-range.js';
 
 type Done = (error: Error | null) => void;
 

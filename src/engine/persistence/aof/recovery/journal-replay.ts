@@ -11,7 +11,7 @@ import { presentSegments } from '../journal/files.js';
 import { isCorruptJournal, lastJournaledBytes, type JournaledBytes } from '../journal/records.js';
 import type { Manifest } from '../manifest.js';
 import { FailedSyncs } from './failed-syncs.js';
-import { readRange } from './read-file.js';
+import { readRange } from '../read-range.js';
 
 type Done = (error: Error | null) => void;
 

@@ -2,7 +2,7 @@
 import { isNumericAddress } from '../../../../base/platform/numeric-address.js';
 import { numberIn, partsOf } from '../../../../client/reply-text.js';
 import { capitalized, listed } from '../../../../base/text/format.js';
-import { isSignOfLife } from '../../reading/reading.js';
+import { isResponding } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type Shell } from '../advice/shell.js';
 import { advice, inWords, type Step } from '../advice/step.js';
@@ -38,7 +38,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
     const subject = mode === 'cluster' ? 'node' : hasSentinels ? 'sentinel' : 'server';
     const replying = seeds.flatMap((seed) => {
       const problem = byAddress.get(seed)?.problem;
-      return problem && (isSignOfLife(problem) || problem.kind === 'unexpected') ? { seed, problem } : [];
+      return problem && (isResponding(problem) || problem.kind === 'unexpected') ? { seed, problem } : [];
     });
     if (replying.length > 0 && !shell.isManaged) {
       // It runs, so nothing shows an outage.

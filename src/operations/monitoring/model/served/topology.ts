@@ -17,7 +17,7 @@ import {
   type Topology,
 } from '../topology.js';
 import { addressIn, listedReplicas, numberIn, partsOf } from '../../../../client/reply-text.js';
-import { isSignOfLife, type Answer, type Readings } from '../../reading/reading.js';
+import { isResponding, type Answer, type Readings } from '../../reading/reading.js';
 import { MASTER_NAME } from '../../../../member/components/configuration.js';
 import { conditionOf, nameOfServer } from './members.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';
@@ -157,7 +157,7 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
 }
 
 function responds({ answer, problem }: Peer): boolean {
-  return answer !== null || isSignOfLife(problem);
+  return answer !== null || isResponding(problem);
 }
 
 /** Whether a server has had a message from its master or replica since that one has failed to answer this program. */

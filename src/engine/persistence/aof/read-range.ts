@@ -1,6 +1,6 @@
 /** Reads a part of a file in blocks. */
-import type { Disk } from '../../../../base/platform/platform.js';
-import { isSystemError } from '../../../../base/platform/system-errors.js';
+import type { Disk } from '../../../base/platform/platform.js';
+import { isSystemError } from '../../../base/platform/system-errors.js';
 
 const BLOCK_BYTES = 1024 * 1024;
 
