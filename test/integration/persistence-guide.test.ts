@@ -12,7 +12,7 @@ import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { missingLines, outputOf } from '../support/shown-output.js';
 
 const BLOCKS = [
-  'docs/backups.md#go-back-to-a-time',
+  'docs/backups.md#restore-to-a-point-in-time',
   'docs/reference/backups.md',
   'docs/service.md#persistence',
   'docs/reference/persistence.md',

@@ -27,17 +27,10 @@ export function textOf(page: string): string {
   const text = readFileSync(resolve(ROOT, file), 'utf8');
   if (wanted === undefined) return text;
   const headings = headingsIn(text);
-  const first = headings.find(
-    ({ anchor, formerAnchors }) => wanted === anchor || formerAnchors.includes(wanted),
-  );
+  const first = headings.find(({ anchor }) => anchor === wanted);
   if (first === undefined) throw new Error(`${file} has no section ${wanted}`);
   const next = headings.find(({ level, offset }) => offset > first.offset && level <= first.level);
   return text.slice(first.offset, next?.offset);
-}
-
-/** Whether a page only keeps released links working. */
-export function hasMoved(page: string): boolean {
-  return textOf(page).includes('This page has moved:');
 }
 
 /** All blocks of code of a page, in order. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path/posix';
 import { describe, expect, test } from 'vitest';
 import { anchorsIn } from '../../../scripts/reference/anchors.mjs';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { codeBlocks, hasMoved, ROOT, textOf } from '../../support/documentation.js';
+import { codeBlocks, ROOT, textOf } from '../../support/documentation.js';
 
 const pagesIn = (folder: string): string[] =>
   readdirSync(join(ROOT, folder))
@@ -115,27 +115,14 @@ describe('links', () => {
     expect(brokenLinks(page, textOf(page))).toEqual([]);
   });
 
-  test.each(ALL_PAGES)('of %s lead to no page that has moved', (page) => {
-    const targets = linksIn(textOf(page)).map((link) => join(dirname(page), link.split('#')[0]));
-    expect(targets.filter((target) => GUIDES.includes(target) && hasMoved(target))).toEqual([]);
-  });
-
   test('that lead nowhere are found', () => {
     const text =
-      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](limits.md)';
-    expect(brokenLinks('docs/limits.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
+      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](clients.md)';
+    expect(brokenLinks('docs/clients.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
   });
 
   test.each([
-    [
-      'README.md',
-      [
-        ...GUIDES.filter((page) => !hasMoved(page)),
-        'docs/reference/README.md',
-        'ARCHITECTURE.md',
-        'CONTRIBUTING.md',
-      ],
-    ],
+    ['README.md', [...GUIDES, 'docs/reference/README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md']],
     ['docs/reference/README.md', REFERENCE],
     ['ARCHITECTURE.md', INTERNALS],
   ])('of %s lead to each of its pages', (door, pages) => {
@@ -155,8 +142,6 @@ test('comments, messages, samples and the chart name only pages and headings tha
   const text = [SOURCES, ...[...samples, 'compose.yaml'].map(textOf)].join('\n');
   const links = [...new Set(text.match(/\bdocs\/[a-z/-]+\.md(#[\w-]+)?/g))].map((link) => `[page](${link})`);
   expect(brokenLinks('README.md', links.join('\n'))).toEqual([]);
-  const shipped = samples.map(textOf).join();
-  expect(GUIDES.filter((page) => hasMoved(page) && shipped.includes(page))).toEqual([]);
 });
 
 test('only the steps of an upgrade name earlier releases', () => {
