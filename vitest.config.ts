@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
@@ -34,6 +34,18 @@ const builtModules: Plugin = {
     if (top === 'test' && below[0] === 'simulator') return join(ROOT, 'dist', ...below);
     // In dist/, the entries of the package load a bundle, whose classes are other ones.
     return top === 'src' && below.length > 1 ? join(ROOT, 'dist', ...below) : null;
+  },
+};
+
+/** A module that the build generates has only a declaration file in src/, so tests that load the sources get it from dist/. */
+const generatedModules: Plugin = {
+  name: 'generated-modules',
+  enforce: 'pre',
+  resolveId(specifier, importer) {
+    if (importer === undefined || !/^\..*\.js$/.test(specifier)) return null;
+    const path = resolve(dirname(importer), specifier);
+    const [top, ...below] = relative(ROOT, path).split(sep);
+    return top === 'src' && existsSync(path.replace(/js$/, 'd.ts')) ? join(ROOT, 'dist', ...below) : null;
   },
 };
 
@@ -95,7 +107,7 @@ export default defineConfig(({ mode }) => ({
           server: { deps: { external: [/\/dist\//] } },
         },
       })),
-      { test: { ...common, name: 'mocked', include: filesOf(mode, 'mocked') } },
+      { plugins: [generatedModules], test: { ...common, name: 'mocked', include: filesOf(mode, 'mocked') } },
     ],
   },
 }));

@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeCommandTables } from './build/command-tables.mjs';
 import { dist, root } from './build/dist.mjs';
 import { bundleExecutables, writeUnbundledExecutables } from './build/executables.mjs';
 import { compileKernels } from './build/kernels.mjs';
@@ -22,6 +23,7 @@ const finishBuild = beginBuild();
 
 compile();
 await compileKernels();
+await writeCommandTables();
 await compileSimulator();
 describeTypes();
 copyChartLibrary();

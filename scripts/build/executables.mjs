@@ -12,13 +12,13 @@ const EXECUTABLES = {
   'bundles/check.cjs': 'operations/check/main.js',
   [CLI]: 'apps/vedette-cli/main.js',
 };
-/** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
-const OWN_COMMANDS = { entry: 'apps/vedette-cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
+/** The client needs its own descriptions of commands only if no server answers. */
+const BUILTIN_DOCS = { entry: 'apps/vedette-cli/help/builtin-docs.js', path: 'bundles/builtin-docs.cjs' };
 /** AWS's SDK is large, and only requests to S3 need it. */
 const AWS_SDK = { entry: 'base/platform/node/storage/aws-sdk.js', path: 'bundles/aws-sdk.cjs' };
 /** Only encrypted backups need the library of age. */
 const AGE = { entry: 'base/platform/node/storage/age-library.js', path: 'bundles/age-library.cjs' };
-const ASIDE = [OWN_COMMANDS, AWS_SDK, AGE];
+const ASIDE = [BUILTIN_DOCS, AWS_SDK, AGE];
 
 export async function bundleExecutables() {
   for (const [path, entry] of Object.entries(EXECUTABLES)) await writeBundle(entry, path);

@@ -9,6 +9,8 @@ import { dialectOf, isLaterVersion } from '../data/rdb/dialect.js';
 import { FOOTER_BYTES } from '../data/rdb/format.js';
 import { quoteBytes, toUpperAscii } from '../base/resp/ascii.js';
 import { Request } from '../base/resp/request.js';
+import { dataCommands } from '../engine/commands/index.js';
+import { firstKeyIndexOf } from '../engine/server/dispatch/key-finding.js';
 import type { LimitedKind } from './master/replica-kind.js';
 
 export interface NewerCommand {
@@ -30,36 +32,39 @@ const EVERY_VALKEY: readonly LimitedKind[] = ['valkey8', 'valkey9'];
 const LATEST_FIELD_EXPIRY_MS = 2 ** 46 - 1;
 const LONGEST_SHOWN_KEY = 128;
 
+/** The writes that Redis 7.0 lacks. No stock server gets one whose declaration names none. */
+const NEWER_WRITES = dataCommands.filter(
+  ({ flags, since }) => flags.includes('write') && Number.parseFloat(since) > 7,
+);
+
 const RULES: Readonly<Record<string, Rule>> = {
+  ...Object.fromEntries(NEWER_WRITES.map(({ name, executedBy = NONE }) => [name, () => executedBy])),
+  // For these commands the arguments decide.
   set: setRule,
-  msetex: () => BOTH,
-  delex: () => REDIS,
-  delifeq: () => VALKEY,
-  increx: () => REDIS,
   bitop: (request) => (isOneOf(request, 1, BIT_OPERATORS) ? null : REDIS),
   zunionstore: aggregateRule,
   zinterstore: aggregateRule,
   geosearchstore: (request) => (indexOf(request, 3, 'bypolygon') === -1 ? null : VALKEY),
   hpexpireat: fieldExpiryRule,
-  hpersist: () => BOTH,
-  hgetdel: () => BOTH,
   hsetex: hsetexRule,
   xadd: trimmingRule,
   xtrim: trimmingRule,
-  xdelex: () => REDIS,
-  xackdel: () => REDIS,
-  xnack: () => REDIS,
-  xcfgset: () => REDIS,
-  xidmprecord: () => REDIS,
   restore: (request) => payloadRule(request, 3),
   'restore-asking': (request) => payloadRule(request, 3),
   function: functionRule,
+  // The cluster declares these, in a higher layer.
   trimslots: () => REDIS,
   cluster: clusterRule,
 };
 
 /** A test compares them with the table of commands. */
 export const NAMES_WITH_RULES: readonly string[] = Object.keys(RULES);
+
+const KEY_INDEXES: ReadonlyMap<string, number | null> = new Map(
+  dataCommands
+    .filter(({ name }) => name in RULES)
+    .map((spec) => [toUpperAscii(spec.name), firstKeyIndexOf(spec)]),
+);
 
 const BIT_OPERATORS = ['and', 'or', 'xor', 'not'];
 const REDIS_CONDITIONS = ['ifne', 'ifdeq', 'ifdne'];
@@ -126,7 +131,7 @@ function describe(request: Request): string {
   const name = toUpperAscii(request.text(0));
   if (name === 'CLUSTER' || name === 'FUNCTION' || name === 'TRIMSLOTS')
     return `${name} ${toUpperAscii(request.text(1))}`;
-  const keyAt = (name === 'BITOP' || name === 'MSETEX') && request.count > 2 ? 2 : 1;
+  const keyAt = Math.min(KEY_INDEXES.get(name) ?? 1, request.count - 1);
   return `${name} of the key ${quoteBytes(request.text(keyAt).slice(0, LONGEST_SHOWN_KEY))}`;
 }
 

@@ -176,7 +176,7 @@ export class Router {
     if (CLUSTER_COMMANDS.has(name)) return NO_CLUSTER;
     if (NODE_COMMANDS.has(fullName)) return needsOneNode(fullName);
     if (isScript(name))
-      return screenScript(this.routing, name, this.queue.bytesOf(number), slotOf(name, args, kind));
+      return screenScript(this.routing, name, this.queue.bytesOf(number), slotOf(name, args));
     return kind === Kind.Select && args.length === 2 && /^-?[1-9][0-9]{0,8}$/.test(args[1])
       ? NO_DATABASE
       : null;
@@ -255,7 +255,7 @@ export class Router {
       return replies.reply(number, OK);
     if (routing.context.settings.splitCommands !== false && sendSplit(routing, number, name, words, kind))
       return;
-    const slot = slotOf(name, args, kind);
+    const slot = slotOf(name, args);
     let part: Part;
     if (name === 'publish') part = new Part(number, MESSAGE_SHARD, Company.Messages, null);
     else if (slot !== NO_SLOT)
@@ -285,7 +285,7 @@ export class Router {
       return transactions.refuse(number, notInTransaction(fullName));
     // The other shards get such a script before its first call.
     if (refusal !== undefined && kind !== Kind.ScriptLoad) return transactions.refuse(number, refusal);
-    transactions.add(number, { bytes: this.queue.bytesOf(number), kind }, slotOf(name, args, kind));
+    transactions.add(number, { bytes: this.queue.bytesOf(number), kind }, slotOf(name, args));
   }
 
   /** The servers always reply, and the proxy drops the replies. */

@@ -1,51 +1,33 @@
 /**
- * The kinds of the commands of Redis 7.2, and of the data commands that Redis 8 and Valkey have added. A name that is missing here
+ * The kinds of commands by name. Reads and writes come from the server's command table; this file lists the others. An unknown name
  * is {@link Kind.Other}, which is always safe: the command is forwarded, and never sent twice.
  */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import { BLOCKING_WRITES, READS, SCANS, WRITES } from './declared-commands.js';
 import { Kind } from './kinds.js';
 
-/** `name|subcommand` is a subcommand. */
+/** `name|subcommand` is a subcommand. A later row overrides an earlier one. */
 const NAMES: readonly (readonly [Kind, string])[] = [
+  [Kind.Read, READS],
+  [Kind.Scan, SCANS],
+  [Kind.Write, WRITES],
+  [Kind.BlockingWrite, BLOCKING_WRITES],
+  // These read no data, but may run twice too.
   [
     Kind.Read,
-    `get mget getrange substr strlen lcs getbit bitcount bitpos bitfield_ro digest
-     exists type ttl pttl expiretime pexpiretime keys randomkey dbsize dump touch sort_ro
-     hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield httl hpttl hexpiretime hpexpiretime
-     lindex llen lpos lrange
-     scard sdiff sinter sintercard sismember smismember smembers srandmember sunion
-     zcard zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange
-     zrevrangebylex zrevrangebyscore zrevrank zscore zunion
-     xlen xrange xrevrange xpending xinfo pfcount
-     geodist geohash geopos geosearch georadius_ro georadiusbymember_ro
-     evalsha_ro fcall_ro ping echo time info role lastsave lolwut command object pubsub
+    `ping echo time info role lastsave command pubsub
      client|getname client|info client|list client|getredir client|trackinginfo script|exists function|list function|dump
-     function|stats config|get memory|usage memory|stats memory|doctor slowlog|get slowlog|len
+     function|stats config|get memory|stats memory|doctor slowlog|get slowlog|len
      acl|whoami acl|cat acl|list acl|users acl|getuser acl|genpass acl|dryrun`,
   ],
-  [
-    Kind.Write,
-    `set setnx setex psetex mset msetnx msetex append setrange getset getdel getex incr incrby incrbyfloat decr decrby
-     setbit bitop bitfield delex delifeq increx
-     del unlink expire pexpire expireat pexpireat persist rename renamenx copy move restore restore-asking sort
-     flushdb flushall swapdb trimslots
-     hset hsetnx hmset hdel hincrby hincrbyfloat hexpire hpexpire hexpireat hpexpireat hpersist hgetdel hgetex hsetex
-     lpush lpushx rpush rpushx lpop rpop lmpop linsert lset lrem ltrim lmove rpoplpush
-     sadd srem spop smove sdiffstore sinterstore sunionstore
-     zadd zincrby zrem zremrangebylex zremrangebyrank zremrangebyscore zpopmin zpopmax zmpop zdiffstore zinterstore
-     zunionstore zrangestore
-     xadd xdel xtrim xsetid xack xclaim xautoclaim xgroup xdelex xackdel xnack xcfgset xidmprecord pfadd pfmerge
-     geoadd georadius georadiusbymember geosearchstore
-     function|load function|delete function|flush function|restore`,
-  ],
+  // It also writes to another server.
+  [Kind.Other, 'migrate'],
   [Kind.Publish, 'publish spublish'],
   [Kind.ScriptCall, 'evalsha fcall'],
   [Kind.Eval, 'eval'],
   [Kind.ReadOnlyEval, 'eval_ro'],
   [Kind.ScriptLoad, 'script|load'],
   [Kind.ScriptFlush, 'script|flush'],
-  [Kind.Scan, 'scan hscan sscan zscan'],
-  [Kind.BlockingWrite, 'blpop brpop brpoplpush blmove blmpop bzpopmin bzpopmax bzmpop'],
   [Kind.Wait, 'wait waitaof'],
   [Kind.Multi, 'multi'],
   [Kind.Exec, 'exec'],
@@ -70,9 +52,7 @@ const NAMES: readonly (readonly [Kind, string])[] = [
   [Kind.ByArguments, 'client script function config memory slowlog acl xread xreadgroup'],
 ];
 
-const KINDS: ReadonlyMap<string, Kind> = new Map(
-  NAMES.flatMap(([kind, names]) => names.split(/\s+/).map((name) => [name, kind] as const)),
-);
+const SUBCOMMAND_KINDS = new Map<string, Kind>();
 
 export const LONGEST_NAME_BYTES = 24;
 
@@ -81,11 +61,13 @@ const SLOT_MASK = 1023;
 const slotNames = new Array<Buffer | null>(SLOT_MASK + 1).fill(null);
 const slotKinds = new Uint8Array(SLOT_MASK + 1);
 
-for (const [name, kind] of KINDS) {
-  if (name.includes('|')) continue;
+for (const [kind, names] of NAMES) for (const name of names.split(/\s+/)) setKind(name, kind);
+
+function setKind(name: string, kind: Kind): void {
+  if (name.includes('|')) return void SUBCOMMAND_KINDS.set(name, kind);
   const bytes = Buffer.from(name, 'latin1');
   let slot = homeSlot(bytes, 0, bytes.length);
-  while (slotNames[slot] !== null) slot = (slot + 1) & SLOT_MASK;
+  while (slotNames[slot]?.equals(bytes) === false) slot = (slot + 1) & SLOT_MASK;
   slotNames[slot] = bytes;
   slotKinds[slot] = kind;
 }
@@ -125,7 +107,7 @@ export function kindOfArguments(args: readonly string[]): Kind {
   const name = toLowerAscii(args[0]);
   if (name === 'xread') return blockTimeoutIndex(args) < 0 ? Kind.Read : Kind.BlockingRead;
   if (name === 'xreadgroup') return blockTimeoutIndex(args) < 0 ? Kind.Write : Kind.BlockingWrite;
-  return KINDS.get(`${name}|${toLowerAscii(args[1] ?? '')}`) ?? Kind.Other;
+  return SUBCOMMAND_KINDS.get(`${name}|${toLowerAscii(args[1] ?? '')}`) ?? Kind.Other;
 }
 
 /** The index of the value of BLOCK in XREAD or XREADGROUP; -1 without that option. */

@@ -42,6 +42,7 @@ describe('the commands that only some replicas execute', () => {
     'hpexpireat k 1 FIELDS 2 a b',
     'HPEXPIREAT k 1 GT FIELDS 1 fields',
     'HPERSIST k FIELDS 1 f',
+    'HGETDEL k FIELDS 1 f',
     'HSETEX k KEEPTTL FIELDS 1 nx v',
   ])('include %s for Redis 8 and Valkey 9', (command) => expect(executedBy(command)).toBe('redis8 valkey9'));
 
@@ -87,14 +88,13 @@ describe('the commands that only some replicas execute', () => {
   });
 });
 
+it.each(['DELEX k', 'MSETEX 1 k v', 'BITOP DIFF k a b'])('the log names the key of %s', (line) => {
+  const words = line.split(' ');
+  const bytes = encodeRequest(words);
+  expect(new NewerCommands().find(bytes, 0, bytes.length)?.description).toBe(`${words[0]} of the key "k"`);
+});
+
 describe('the table of commands', () => {
-  /** Every master replicates these writes as other commands. */
-  const REWRITTEN: Readonly<Record<string, string>> = {
-    hexpire: 'HEXPIRE k 100 FIELDS 1 f',
-    hpexpire: 'HPEXPIRE k 100 FIELDS 1 f',
-    hexpireat: 'HEXPIREAT k 9999999999 FIELDS 1 f',
-    hgetex: 'HGETEX k EX 100 FIELDS 1 f',
-  };
   const { commands } = ClusterWorld.of(1, 0).service('m1').server;
   /** Redis 7.0 is the oldest replica that is supported. */
   const isNewer = (version: string): boolean => Number.parseFloat(version) > 7;
@@ -106,21 +106,23 @@ describe('the table of commands', () => {
       ),
     );
     const withoutRule = newer.map(({ spec }) => spec.name).filter((name) => !NAMES_WITH_RULES.includes(name));
-    expect(withoutRule.sort()).toEqual(Object.keys(REWRITTEN).sort());
+    expect(withoutRule).toEqual([]);
   });
 
-  it.each(Object.entries(REWRITTEN))(
-    'needs no rule for %s, because it is replicated as a command with one',
-    (_, line) => {
-      const server = new TestServer();
-      const client = server.connect();
-      client.call('HSET', 'k', 'f', 'v');
-      const names = server
-        .propagatedBy(() => client.call(...line.split(' ')))
-        .map((each) => each.split(' ')[0]);
-      expect(names).toEqual(['HPEXPIREAT']);
-    },
-  );
+  it.each([
+    'HEXPIRE k 100 FIELDS 1 f',
+    'HPEXPIRE k 100 FIELDS 1 f',
+    'HEXPIREAT k 9999999999 FIELDS 1 f',
+    'HGETEX k EX 100 FIELDS 1 f',
+  ])('needs no rule for the options of %s, because it is replicated as a command with one', (line) => {
+    const server = new TestServer();
+    const client = server.connect();
+    client.call('HSET', 'k', 'f', 'v');
+    const names = server
+      .propagatedBy(() => client.call(...line.split(' ')))
+      .map((each) => each.split(' ')[0]);
+    expect(names).toEqual(['HPEXPIREAT']);
+  });
 
   it('has the command of each rule, and the search finds its name', () => {
     expect(NAMES_WITH_RULES.filter((name) => commands.find(name) === undefined)).toEqual([]);

@@ -21,6 +21,6 @@ export class HelpLoader {
   private async commands(): Promise<ConstructorParameters<typeof CommandHelp>[0]> {
     const reply = await this.ask('COMMAND', 'DOCS');
     const known = reply === null ? null : readCommandDocs(reply);
-    return known ?? (await import('./own-commands.js')).ownCommands();
+    return known ?? (await import('./builtin-docs.js')).BUILTIN_DOCS;
   }
 }

@@ -39,7 +39,12 @@ const FIELDS = 'FIELDS=fields{numfields:integer field...}';
 const TIMES =
   'EX=seconds:integer|PX=milliseconds:integer|EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time';
 const TRAITS = { group: 'hash', complexity: 'O(N) in the fields given' };
-const writes = commandsWith({ ...TRAITS, flags: ['write', 'fast'], keys: [keyAt(1, 'RW', 'update')] });
+const writes = commandsWith({
+  ...TRAITS,
+  flags: ['write', 'fast'],
+  keys: [keyAt(1, 'RW', 'update')],
+  executedBy: ['redis8', 'valkey9'],
+});
 const reads = commandsWith({ ...TRAITS, flags: ['readonly', 'fast'], keys: [keyAt(1, 'RO', 'access')] });
 
 function setsTimes(name: string, time: string, form: ExpireForm): CommandSpec {

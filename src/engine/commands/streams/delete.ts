@@ -38,7 +38,7 @@ export const deleteCommands = [
     '8.2.0',
     'Deletes entries of a stream, with regard to its groups.',
     (client, request) => deleteListed(client, request, false),
-    DELETES,
+    { ...DELETES, executedBy: ['redis8'] },
   ),
   updates(
     `xackdel key@0 group ${MODE_SYNTAX} ${IDS_SYNTAX}`,
@@ -46,7 +46,7 @@ export const deleteCommands = [
     '8.2.0',
     'Acknowledges entries for a group and deletes them.',
     (client, request) => deleteListed(client, request, true),
-    { keys: [keyAt(1, 'RW', 'update', 'delete')] },
+    { keys: [keyAt(1, 'RW', 'update', 'delete')], executedBy: ['redis8'] },
   ),
 ];
 

@@ -27,7 +27,7 @@ export const idempotenceCommands = [
     '8.6.0',
     'Sets for how long a stream remembers the message ids of producers, and how many.',
     xcfgset,
-    { complexity: 'O(N) in the ids forgotten' },
+    { complexity: 'O(N) in the ids forgotten', executedBy: ['redis8'] },
   ),
   updates(
     'xidmprecord key@0 pid iid stream-id',
@@ -35,7 +35,7 @@ export const idempotenceCommands = [
     '8.6.2',
     'Gives an entry the message id of a producer.',
     xidmprecord,
-    GROWS,
+    { ...GROWS, executedBy: ['redis8'] },
   ),
 ];
 

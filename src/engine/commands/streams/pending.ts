@@ -22,6 +22,7 @@ export const pendingCommands = [
     '8.8.0',
     'Releases pending entries, so that other consumers can claim them immediately.',
     xnack,
+    { executedBy: ['redis8'] },
   ),
   reads(
     'xpending key@0 group [filters{[IDLE=min-idle-time:integer^6.2.0] start end count:integer [consumer]}]',

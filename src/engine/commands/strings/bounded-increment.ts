@@ -29,6 +29,7 @@ export const boundedIncrementCommand = adds(
   '8.8.0',
   'Adds to a number within bounds, and sets its time to live.',
   increx,
+  { executedBy: ['redis8'] },
 );
 
 /** The numbers are indexes of arguments, and 0 if there is none. */

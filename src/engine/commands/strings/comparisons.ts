@@ -35,11 +35,13 @@ export const comparisonCommands = [
     'Deletes a key, if its string meets a condition.',
     delex,
     {
+      executedBy: ['redis8'],
       keys: [keyAt(1, 'RW', 'delete', 'variable_flags')],
       keyFlags: ({ count }) => (count === 2 ? ['RM', 'delete'] : ['RW', 'access', 'delete']),
     },
   ),
   compares('delifeq key@0 value', 3, '9.0.0', 'Deletes a string if it has a value.', delifeq, {
+    executedBy: ['valkey9'],
     keys: [keyAt(1, 'RM', 'delete')],
   }),
 ];

@@ -92,6 +92,7 @@ export const setStringCommands = [
     'Stores several strings with one time to live, all or none.',
     msetex,
     {
+      executedBy: ['redis8', 'valkey9'],
       keys: [
         { flags: ['OW', 'update'], begin: { index: 1 }, find: { keyCountIndex: 0, firstKey: 1, step: 2 } },
       ],

@@ -139,6 +139,8 @@ export interface CommandSpec {
   readonly since: string;
   /** Later changes of the command, oldest first: the version, a blank, and a description. */
   readonly changes?: readonly string[];
+  /** For a write that Redis 7.0 lacks: the stock servers that execute it. Replication keeps it from all others. */
+  readonly executedBy?: readonly ('redis8' | 'valkey9')[];
   /** The group of COMMAND DOCS: `string`, `list`, `generic`, `server`, `connection`, ... */
   readonly group: string;
   readonly complexity?: string;

@@ -151,3 +151,10 @@ function countAt(request: Request, index: number): number {
   }
   return count;
 }
+
+/** The index of a command's first key among its arguments; null if it has no key, or if the arguments decide the position. */
+export function firstKeyIndexOf({ keys = [] }: CommandSpec): number | null {
+  const { begin, find } = keys[0] ?? { begin: 'unknown', find: 'unknown' };
+  if (begin === 'unknown' || find === 'unknown' || 'keyword' in begin) return null;
+  return begin.index + ('firstKey' in find ? find.firstKey : 0);
+}

@@ -1,7 +1,7 @@
 /** The proxy of a cluster looks like one server: the commands that it splits, joins or answers itself. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Kind } from '../../../../src/proxy/commands/kinds.js';
-import { kindOfArguments, kindOfName } from '../../../../src/proxy/commands/names.js';
+import { kindOfName } from '../../../../src/proxy/commands/names.js';
 import { firstKeyIndex, NO_SLOT, slotOfPlainCommand } from '../../../../src/proxy/cluster/commands/keys.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { encodeCommand, requestOf } from '../../../../src/base/resp/command-writer.js';
@@ -30,9 +30,8 @@ it("finds the first key where the server's key specifications do", () => {
     // The arguments do not fit the specification.
     if (keyCount === 0 && (spec.keys?.length ?? 0) > 0) continue;
     const named = kindOfName(Buffer.from(words[0]), 0, words[0].length);
-    const kind = named === Kind.ByArguments ? kindOfArguments(words) : named;
     const keys = positions.slice(0, keyCount);
-    const index = firstKeyIndex(words[0], words, kind);
+    const index = firstKeyIndex(words[0], words);
     expect(keyCount === 0 ? [-1] : keys, words.join(' ')).toContain(index);
     const slot = named <= Kind.Write ? slotOfPlainCommand(encodeCommand(words), 0) : NO_SLOT;
     expect([NO_SLOT, keySlot(words[index] ?? '')], words.join(' ')).toContain(slot);

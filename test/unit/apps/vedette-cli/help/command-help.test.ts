@@ -1,16 +1,16 @@
 /** Help on commands from Vedette's own table: texts, hints and completions, and the source of the descriptions. */
 import { describe, expect, test } from 'vitest';
+import { BUILTIN_DOCS } from '../../../../../src/apps/vedette-cli/help/builtin-docs.js';
 import type { CommandDocs } from '../../../../../src/apps/vedette-cli/help/command-docs.js';
 import { readCommandDocs, sortedByName } from '../../../../../src/apps/vedette-cli/help/command-docs.js';
 import { CommandHelp } from '../../../../../src/apps/vedette-cli/help/command-help.js';
 import { HelpLoader } from '../../../../../src/apps/vedette-cli/help/help-loader.js';
 import { argumentHint } from '../../../../../src/apps/vedette-cli/help/hint.js';
-import { ownCommands } from '../../../../../src/apps/vedette-cli/help/own-commands.js';
 import { parseSyntax } from '../../../../../src/engine/commands/argument-syntax.js';
 import { ReplyReader } from '../../../../../src/base/resp/reply-reader.js';
 import { TestServer } from '../../../../support/test-server.js';
 
-const help = new CommandHelp(ownCommands());
+const help = new CommandHelp(BUILTIN_DOCS);
 
 describe('a hint', () => {
   const hintFor = (syntax: string, ...words: string[]): string => argumentHint(parseSyntax(syntax), words);
@@ -99,7 +99,7 @@ describe('the source of the descriptions', () => {
   });
 
   test('commands are sorted by their bytes', () => {
-    const named = (name: string): CommandDocs => ({ ...ownCommands()[0]!, name });
+    const named = (name: string): CommandDocs => ({ ...BUILTIN_DOCS[0]!, name });
     expect(sortedByName(['B', 'A B', 'A'].map(named)).map(({ name }) => name)).toEqual(['A', 'A B', 'B']);
   });
 });
