@@ -38,7 +38,6 @@ export function addAddressOptions(
   named: 'member' | 'sentinel',
   acceptsSentinels = false,
 ): Command {
-  const given: GivenAddress[] = [];
   if (named === 'member')
     command.argument(
       '[member]',
@@ -55,13 +54,29 @@ export function addAddressOptions(
       ]),
     )
     .on('option:h', (host: string | null) => host ?? command.help());
+  const targets = named === 'member' ? TARGET_OPTIONS : [...TARGET_OPTIONS, 'members', 'membersFile'];
+  return addUrlHook(command, platform, () =>
+    targets.some((name) => command.getOptionValue(name) !== undefined)
+      ? []
+      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named)),
+  );
+}
+
+/**
+ * Applies the login and the TLS of the URLs in `--sentinel`, `--cluster` and `--server` before the command runs.
+ * @param otherAddresses the addresses to use if those options name none
+ */
+export function addUrlHook(
+  command: Command,
+  platform: Platform,
+  otherAddresses?: () => GivenAddress[],
+): Command {
+  const given: GivenAddress[] = [];
   for (const name of ADDRESS_OPTIONS)
-    command.on(`option:${name}`, (text: string) => pushAll(given, givenAddresses(text)));
+    command.on(`option:${name}`, (text: string | null) => pushAll(given, givenAddresses(text ?? '')));
   return command.hook('preAction', () => {
-    const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
-    const addresses = hasTarget
-      ? given
-      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named));
+    const addresses = given.length > 0 ? given : otherAddresses?.();
+    if (addresses === undefined) return;
     if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
     useDefaultAuthority(command, platform);
     if (command.name() === 'restore' && addresses.some(({ database }) => database))

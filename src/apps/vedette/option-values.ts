@@ -1,5 +1,5 @@
 /** Parsers for option values on the command line of `vedette`. */
-import { InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { durationMs } from '../vedette-cli/durations.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseMemorySize } from '../../base/config/memory-units.js';
@@ -96,11 +96,4 @@ export function memorySize(text: string): number {
   const bytes = parseMemorySize(text);
   if (!(bytes >= 1)) throw new InvalidArgumentError('It must be a size such as 65536, 512kb or 32mb.');
   return bytes;
-}
-
-export function splitCommandsOption(): Option {
-  return new Option(
-    '--split-commands <yes|no>',
-    'in front of shards, split MGET, MSET, DEL and similar commands by slot, which is not atomic (default: all but MSET)',
-  ).choices(['yes', 'no']);
 }

@@ -32,7 +32,7 @@ export function runVedette(platform: Platform, terminal: Terminal, args: readonl
     program.commandsGroup('Commands to monitor any group or cluster:');
     addMonitoringCommands(program, platform, terminal, onStatus);
 
-    program.commandsGroup('Commands for the clients of sentinels and clusters:');
+    program.commandsGroup('Commands for the clients of groups and clusters:');
     addProxyCommand(program, platform);
     addDiscoverCommand(program, platform, terminal, onStatus);
 

@@ -6,7 +6,7 @@ import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { checkedList, parseMemberName } from '../../../src/member/model/member-list.js';
 import { DIRECTORY } from '../../simulator/serve/served-world.js';
 import { findPlace } from '../../../src/apps/vedette/serve/own-place.js';
-import type { ServeFlags } from '../../../src/apps/vedette/serve/serve-command.js';
+import type { ServeFlags } from '../../../src/apps/vedette/serve/serve-flags.js';
 import { formed, THREE } from '../../support/served-calls.js';
 
 test.each([

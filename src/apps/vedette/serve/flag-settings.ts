@@ -18,7 +18,7 @@ import {
   isWildcard,
 } from '../../../base/platform/numeric-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { DEFAULTS, type ProxySettings } from '../../../proxy/settings.js';
+import { DEFAULTS } from '../../../proxy/settings.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
 import { readMembersFile, watchMembersFile } from '../../../member/addresses/members-file.js';
@@ -42,7 +42,8 @@ import type {
 } from '../../../member/model/settings.js';
 import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../../member/times.js';
 import { listenTlsFor } from '../listen-tls.js';
-import type { ServeFlags } from './serve-command.js';
+import { proxySettings } from '../proxy-flags.js';
+import type { ServeFlags } from './serve-flags.js';
 
 const MIB = 1024 * 1024;
 /** The memory of the follower of `--backup`, which any member may have to run. */
@@ -72,7 +73,6 @@ export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
       shards,
     );
   }
-  if (flags.proxyOnly === true && flags.members === undefined) refuse('--proxy-only needs --members');
   if (flags.shard !== undefined && flags.cluster !== true)
     refuse('--shard needs --cluster. For the number of shards, give --shards.');
   return checkedList(
@@ -104,7 +104,7 @@ export function accessSettings(
   bindHosts: readonly string[],
   log: Logger,
 ): AccessSettings {
-  const { passwordFile, cert, certKey } = flags;
+  const { passwordFile, cert, certKey, busyTimeout } = flags;
   const read = (): readonly string[] => passwordsIn(platform, log, passwordFile, flags.password);
   const paths = passwordFile === undefined ? [] : [passwordFile];
   const passwords = watchFiles(platform.disk, log, {
@@ -113,23 +113,31 @@ export function accessSettings(
     read,
     unusable: PasswordFileError,
   });
-  if (flags.user !== undefined && flags.proxyOnly !== true) refuse('--user needs --proxy-only');
   const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
   if (passwords().length === 0 && outerHost !== undefined)
     refuse(
       `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file. With --clients-without-password only members and operators need it.`,
     );
-  if (flags.cacert !== undefined && cert === undefined && outerHost !== undefined)
+  const usesTls = (flags.cacert ?? flags.tls) !== undefined;
+  if (usesTls && (cert ?? flags.listenCert) === undefined && outerHost !== undefined)
     refuse(`a proxy of a group with TLS needs --cert and --cert-key to listen on ${outerHost}`);
   return {
     list,
-    proxy: proxySettings(flags),
+    proxy: {
+      // A slow write runs twice: on the master, and then on its replicas.
+      maxWaitMs: busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout),
+      usesHostNames: usesTls,
+      ...proxySettings(flags),
+    },
     isEphemeral: flags.ephemeral,
     bindHost: bindHosts[0],
     otherBindHosts: bindHosts.slice(1),
     passwords,
     username: flags.user === 'default' ? undefined : flags.user,
-    listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
+    listenTls:
+      listenTlsFor(platform, flags, log) ??
+      listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ??
+      null,
     limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
   };
 }
@@ -146,37 +154,6 @@ export function metricsTokens(
     read: () => readSecrets(platform, log, file, undefined, ['VEDETTE_METRICS_TOKEN']),
     unusable: PasswordFileError,
   });
-}
-
-/** @throws ServeError */
-function proxySettings({
-  proxyOnly,
-  cluster,
-  socket,
-  replicaPort,
-  maxReplicaLag,
-  maxWait,
-  maxClientBytes,
-  splitCommands,
-  busyTimeout,
-  cacert,
-}: ServeFlags): ProxySettings {
-  if (socket !== undefined && proxyOnly !== true) refuse('--socket needs --proxy-only');
-  if (socket === '') refuse('--socket needs a path');
-  if (replicaPort !== undefined && proxyOnly !== true) refuse('--replica-port needs --proxy-only');
-  if (replicaPort !== undefined && cluster === true) refuse('--replica-port does not work with --cluster');
-  if (maxReplicaLag !== undefined && replicaPort === undefined)
-    refuse('--max-replica-lag needs --replica-port');
-  return {
-    socketPath: socket,
-    replicaPort,
-    maxReplicaLagMs: maxReplicaLag,
-    // A slow write runs twice: on the master, and then on its replicas.
-    maxWaitMs: maxWait ?? (busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout)),
-    maxClientBytes,
-    splitCommands: splitCommands && splitCommands === 'yes',
-    usesHostNames: cacert !== undefined,
-  };
 }
 
 /** @throws ServeError, PasswordFileError */

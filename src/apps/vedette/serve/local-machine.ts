@@ -9,7 +9,7 @@ import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
 import { PartLines, type PartName } from './routine-lines.js';
-import type { ServeFlags } from './serve-command.js';
+import type { ServeFlags } from './serve-flags.js';
 
 const NAME_WIDTH = 'sentinel'.length;
 /**
@@ -35,12 +35,12 @@ export class LocalMachine implements Machine {
   ) {
     const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
     this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
-    const usesTls = [cert, certKey, cacert].some((path) => path !== undefined);
+    const usesTls = [cert, certKey, cacert, flags.tls].some((value) => value !== undefined);
     // The clients of a proxy beside them need no TLS, so it needs no certificate.
     const needsCertificate = proxyOnly !== true || certKey !== undefined;
-    if (usesTls && ((needsCertificate && cert === undefined) || cacert === undefined))
+    if (usesTls && ((needsCertificate && cert === undefined) || (cacert ?? flags.tls) === undefined))
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
-    const tls = { tls: true, cert, certKey, cacert } as const;
+    const tls = { ...flags, tls: true } as const;
     this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;
     this.guard = new ProcessGuard(platform.processes);
   }

@@ -23,7 +23,7 @@ import { eventText, isWarning } from '../backup/event-text.js';
 import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
 import { EarlierBackups } from './earlier-backups.js';
 import type { LocalMachine } from './local-machine.js';
-import type { ServeFlags } from './serve-command.js';
+import type { ServeFlags } from './serve-flags.js';
 
 const FIRST_RESTART_DELAY_MS = 2000;
 const LONGEST_RESTART_DELAY_MS = 60_000;

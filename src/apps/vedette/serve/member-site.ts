@@ -30,6 +30,7 @@ export async function openMemberSite(
   service: Service,
   metricsTokens: () => readonly string[],
   authorityFile?: string,
+  port = addressOf(self, 'http').port,
 ): Promise<Pick<HttpListener, 'close'>> {
   const { listenTls: tls, list } = access;
   /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
@@ -51,7 +52,7 @@ export async function openMemberSite(
   };
   const options = {
     isIpv6Only: true,
-    port: addressOf(self, 'http').port,
+    port,
     tls,
     mostConnections: access.limits?.portConnections,
     passwordHashes: () => service.acceptedPasswordHashes,

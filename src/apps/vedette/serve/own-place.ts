@@ -1,6 +1,5 @@
 /** Finds this machine in the list of members, and the addresses to listen on. */
 import { join } from 'node:path';
-import type { HostAndPort } from '../../../client/address.js';
 import { Addresses, MEMBER_DIRECTORY } from '../../../instance/launch/member-files.js';
 import type { Logger } from '../../../base/log/logger.js';
 import { delay } from '../../../base/platform/delay.js';
@@ -24,7 +23,8 @@ import {
 } from '../../../member/model/member-list.js';
 import { waiting } from '../../../member/model/note-kinds.js';
 import { Notes } from '../../../member/notes.js';
-import type { ServeFlags } from './serve-command.js';
+import { listeningError } from './port-checks.js';
+import type { ServeFlags } from './serve-flags.js';
 
 const RETRY_MS = 250;
 /** After this time a member starts without the name server. */
@@ -255,22 +255,4 @@ function canonical(address: string): string {
 async function usable(platform: Platform, hosts: readonly string[]): Promise<string[]> {
   const errors = await Promise.all(hosts.map((host) => listeningError(platform, { host, port: 0 })));
   return hosts.filter((_, index) => errors[index] === null);
-}
-
-/** Listens for a moment. Resolves to null if that is possible. */
-export function listeningError(
-  { network }: Platform,
-  address: HostAndPort,
-): Promise<NodeJS.ErrnoException | null> {
-  return new Promise((resolve) =>
-    network.listen(
-      address,
-      {},
-      (connection) => connection.destroy(),
-      (error, listener) => {
-        listener?.close();
-        resolve(error);
-      },
-    ),
-  );
 }

@@ -1,69 +1,19 @@
 /** The command line of `vedette serve`. Its code is loaded when it runs. */
-import { InvalidArgumentError, Option, type Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseMemorySize } from '../../../base/config/memory-units.js';
-import type { LogFormat, LogLevel } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../../proxy/settings.js';
+import { DEFAULTS } from '../../../proxy/settings.js';
 import { CLIENT_PORT, MAX_SHARDS } from '../../../member/model/member-list.js';
-import { commonLogin, givenAddresses } from '../given-address.js';
-import {
-  isNo,
-  memorySize,
-  millisecondsFrom,
-  parseDuration,
-  portNumber,
-  splitCommandsOption,
-} from '../option-values.js';
+import { addUrlHook } from '../address-flags.js';
+import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
+import { addProxyOptions, checkProxyFlags, clusterOption, DEFAULT_DIRECTORY } from '../proxy-flags.js';
 import { publicKeysOption } from '../backup/key-flags.js';
-
-export interface ServeFlags {
-  readonly members?: string;
-  readonly membersFile?: string;
-  readonly witness?: string;
-  readonly self?: string;
-  readonly dir: string;
-  readonly port: number;
-  readonly bind?: string;
-  readonly config?: string;
-  readonly maxmemory?: number;
-  readonly shards?: number;
-  readonly cluster?: true;
-  readonly zone?: string;
-  readonly machine?: string;
-  readonly shard?: string;
-  readonly proxyOnly?: true;
-  readonly downAfter?: number;
-  readonly busyTimeout?: number;
-  readonly socket?: string;
-  readonly replicaPort?: number;
-  readonly maxReplicaLag?: number;
-  readonly maxWait?: number;
-  readonly maxClientBytes?: number;
-  readonly splitCommands?: 'yes' | 'no';
-  readonly refuseWhenCutOff?: true;
-  readonly stopWait?: number;
-  readonly user?: string;
-  readonly metricsTokenFile?: string;
-  readonly password?: string;
-  readonly passwordFile?: string;
-  readonly clientsWithoutPassword?: true;
-  readonly discoveryWithoutPassword?: true;
-  readonly externalReplicaUser?: string;
-  readonly externalReplicaPassword?: string;
-  readonly cert?: string;
-  readonly certKey?: string;
-  readonly cacert?: string;
-  readonly ephemeral?: true;
-  readonly backup?: string;
-  readonly backupEncryptTo?: string;
-  readonly backupKeep?: number;
-  readonly loglevel: LogLevel;
-  readonly logFormat: LogFormat;
-}
+import { withoutUrls, type ServeFlags } from './serve-flags.js';
 
 export const LEAST_DOWN_AFTER_MS = 200;
 /** A smaller number has probably lost its unit. */
 const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
+const PROXY_ONLY_OPTIONS = ['socket', 'replica-port', 'max-replica-lag', 'user'];
 const ACCESS_GROUP = 'Passwords and TLS:';
 
 const EXAMPLE = `
@@ -88,17 +38,21 @@ export function addServeCommand(
     const variable = `VEDETTE_${option.name().toUpperCase().replaceAll('-', '_')}`;
     const value = environment[variable];
     // Commander would take any value of a switch's variable for yes.
-    const isOff = value !== undefined && (option.isBoolean() ? isNo(value) : value === '');
+    const isOff = value !== undefined && (option.required ? value === '' : isNo(value));
     command.addOption(isOff ? option : option.env(variable));
   };
-  for (const [heading, options] of Object.entries(optionGroups()))
+  const proxyOptions = addProxyOptions(new Command()).options;
+  for (const [heading, options] of Object.entries(optionGroups(proxyOptions)))
     for (const option of options) add(option.helpGroup(heading));
   command.addOption(
     new Option('-a, --password <password>', 'the client password; prefer VEDETTE_PASSWORD').helpGroup(
       ACCESS_GROUP,
     ),
   );
-  command.action(async (flags: ServeFlags) => {
+  // These get no variable, because a member's environment may have one with that name for another command.
+  const others = proxyOptions.filter(({ long }) => !command.options.some((option) => option.long === long));
+  for (const option of others) command.addOption(option.hideHelp());
+  addUrlHook(command, platform).action(async (flags: ServeFlags) => {
     // Unlike an unknown flag, the variable would be ignored, and an empty group would pass for the copy.
     if ((environment.VEDETTE_REPLICATE_FROM ?? '') !== '')
       command.error('error: VEDETTE_REPLICATE_FROM is not supported. Unset it, and use `vedette migrate`.');
@@ -110,23 +64,38 @@ export function addServeCommand(
       command.getOptionValueSource('membersFile') === 'env'
     )
       command.setOptionValue('membersFile', undefined);
-    // Other commands read this variable too, so a member's environment may have it.
-    if (flags.proxyOnly !== true && command.getOptionValueSource('user') === 'env')
-      command.setOptionValue('user', undefined);
+    if (command.getOptionValueSource('cluster') === 'env') command.setOptionValue('cluster', true);
+    if (flags.proxyOnly === true) {
+      checkProxyFlags(command);
+      const { runProxy } = await import('./run-proxy.js');
+      return runProxy(platform, flags);
+    }
+    // A member may share its environment with a sidecar.
+    if (command.getOptionValueSource('user') === 'env') command.setOptionValue('user', undefined);
+    for (const option of command.options) {
+      const isGiven = (command.getOptionValueSource(option.attributeName()) ?? 'default') !== 'default';
+      const isForProxy = others.includes(option) || PROXY_ONLY_OPTIONS.includes(option.name());
+      if (isForProxy && isGiven && command.getOptionValue(option.attributeName()) !== undefined)
+        command.error(`error: ${option.long} needs --proxy-only`);
+    }
+    if (typeof flags.cluster === 'object')
+      command.error('error: --cluster takes an address only with --proxy-only');
     const { serve } = await import('./serve.js');
     onStatus(await serve(platform, withoutUrls(flags)));
   });
 }
 
 /** By their headings in the help. */
-function optionGroups(): Record<string, Option[]> {
+function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]> {
+  const shared = (...flags: string[]): Option[] =>
+    proxyOptions.filter(({ long = '' }) => flags.includes(long));
   return {
     'Group:': [
       new Option(
         '--members <names>',
         'comma-separated list of all members, as HOST or HOST:PORT (default: a single member on localhost)',
       ),
-      new Option('--witness <names>', 'members that vote but store no data'),
+      ...shared('--witness'),
       new Option(
         '--self <name>',
         "this member's entry in the list (default: detected by host name or address)",
@@ -157,31 +126,23 @@ function optionGroups(): Record<string, Option[]> {
         .default(CLIENT_PORT),
     ],
     'Clients:': [
-      new Option('--proxy-only', "run only a proxy for the group, as an application's sidecar"),
-      new Option('--socket <path>', 'with --proxy-only, listen on a Unix socket too'),
-      new Option('--replica-port <port>', 'with --proxy-only, a port for reads from replicas').argParser(
-        portNumber,
-      ),
       new Option(
-        '--max-replica-lag <time>',
-        `the maximum lag of a replica that serves reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
-      ).argParser(millisecondsFrom(LEAST_REPLICA_LAG_MS)),
+        '--proxy-only',
+        "run only a proxy for the group, as an application's sidecar; accepts the options of `vedette proxy`",
+      ),
+      ...shared('--socket', '--replica-port', '--max-replica-lag'),
       new Option(
         '--max-wait <time>',
         `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s, or twice --busy-timeout if that is longer)`,
       ).argParser(millisecondsFrom(1)),
-      new Option(
-        '--max-client-bytes <size>',
-        "the proxy's buffer for one client (default: 32mb); if set with --cluster, also the largest command or transaction",
-      ).argParser(memorySize),
-      splitCommandsOption(),
+      ...shared('--max-client-bytes', '--split-commands'),
       new Option(
         '--refuse-when-cut-off',
         'close and refuse client connections while this member is cut off from the others',
       ),
     ],
     'Data:': [
-      new Option('--dir <directory>', "this member's data directory").default('vedette-data'),
+      new Option('--dir <directory>', "this member's data directory").default(DEFAULT_DIRECTORY),
       new Option(
         '--maxmemory <size>',
         'the memory limit for all data of this member, such as 2gb, or 0 for none (default: about half of the memory)',
@@ -203,10 +164,7 @@ function optionGroups(): Record<string, Option[]> {
         '--user <name>',
         "with --proxy-only, log in as this ACL user, with its password instead of the group's",
       ),
-      new Option(
-        '--metrics-token-file <file>',
-        'a file of tokens, one per line, that open only /metrics; or set VEDETTE_METRICS_TOKEN',
-      ),
+      ...shared('--metrics-token-file'),
       new Option(
         '--clients-without-password',
         'accept unauthenticated clients; members, admin commands and the dashboard still need the password',
@@ -229,7 +187,9 @@ function optionGroups(): Record<string, Option[]> {
         '--shards <count>',
         'divide the keys among this many shards; each member runs a server for each of its shards',
       ).argParser(shardCount),
-      new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
+      clusterOption(
+        'run as a Redis Cluster, with three members per shard; only --proxy-only takes an address',
+      ),
       new Option(
         '--members-file <file>',
         'replaces --members with --shards or --cluster; a change needs no restart',
@@ -259,25 +219,4 @@ function memoryLimit(text: string): number {
   const bytes = parseMemorySize(text);
   if (text === '0' || (bytes >= LEAST_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
   throw new InvalidArgumentError('It must be 0, or a size of at least 1mb, such as 512mb or 2gb.');
-}
-
-/** Puts addresses in the place of URLs, whose logins count where no flag gives one. @throws RangeError */
-export function withoutUrls(typed: ServeFlags): ServeFlags {
-  const flags = { ...typed };
-  const members = (['members', 'witness', 'self'] as const).flatMap((name) => {
-    const addresses = givenAddresses(typed[name] ?? '');
-    flags[name] &&= addresses.map(({ address }) => address).join(',');
-    return addresses;
-  });
-  if (
-    members.some(({ hasTls }) => hasTls) &&
-    (flags.proxyOnly === true ? flags.cacert : flags.cert) === undefined
-  )
-    throw new RangeError('a member with rediss:// needs --cert, --cert-key and --cacert');
-  const { user = 'default', password } = commonLogin(members) ?? {};
-  if (user !== 'default' && flags.proxyOnly !== true)
-    throw new RangeError("a member's URL can have only the password of the default user");
-  if (user !== 'default') flags.user ??= user;
-  flags.password ??= password;
-  return flags;
 }

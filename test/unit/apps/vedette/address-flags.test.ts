@@ -6,11 +6,8 @@ import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import { addAddressOptions } from '../../../../src/apps/vedette/address-flags.js';
 import { addServerOptions } from '../../../../src/apps/vedette/backup/server-flags.js';
 import { runVedette } from '../../../../src/apps/vedette/program.js';
-import {
-  addServeCommand,
-  withoutUrls,
-  type ServeFlags,
-} from '../../../../src/apps/vedette/serve/serve-command.js';
+import { addServeCommand } from '../../../../src/apps/vedette/serve/serve-command.js';
+import { withoutUrls, type ServeFlags } from '../../../../src/apps/vedette/serve/serve-flags.js';
 import { addTargetOptions } from '../../../../src/apps/vedette/target-flags.js';
 import { ScriptedTerminal } from '../../../support/scripted-terminal.js';
 import { TestServer } from '../../../support/test-server.js';

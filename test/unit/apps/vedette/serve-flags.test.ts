@@ -2,7 +2,8 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { accessSettings, listOf, memberSettings } from '../../../../src/apps/vedette/serve/flag-settings.js';
-import { addServeCommand, type ServeFlags } from '../../../../src/apps/vedette/serve/serve-command.js';
+import { addServeCommand } from '../../../../src/apps/vedette/serve/serve-command.js';
+import type { ServeFlags } from '../../../../src/apps/vedette/serve/serve-flags.js';
 import type { Machine, MemberSettings } from '../../../../src/member/model/settings.js';
 import { TestServer } from '../../../support/test-server.js';
 

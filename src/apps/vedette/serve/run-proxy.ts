@@ -1,0 +1,75 @@
+/** Runs a proxy process from its flags to its end, in front of members, sentinels or the nodes of a cluster. */
+import { loginOptions, LoginSource } from '../../vedette-cli/logins.js';
+import { createLogger } from '../../../base/log/logger.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { Proxy } from '../../../proxy/proxy.js';
+import { DEFAULTS } from '../../../proxy/settings.js';
+import { listenTlsFor } from '../listen-tls.js';
+import { hasMembers, PROXY_PORT, proxySettings, type ProxyFlags } from '../proxy-flags.js';
+import { onAskedToEnd } from '../signals.js';
+import { listenAs } from '../site-flags.js';
+import { platformFor } from '../tls-flags.js';
+import { checkPort, checkSocket } from './port-checks.js';
+import type { ProxyService, RunningProxy } from './sidecar.js';
+
+/** @throws ServeError, TlsFileError, PasswordFileError */
+export async function runProxy(platform: Platform, flags: ProxyFlags): Promise<void> {
+  const { log, start } = hasMembers(flags)
+    ? (await import('./sidecar.js')).sidecar(platform, flags)
+    : discoveringProxy(platform, flags);
+  let running: RunningProxy | null = null;
+  let isStopping = false;
+  const onSignal = (signal: NodeJS.Signals): void => {
+    log.notice(
+      `Received ${signal}: ${isStopping ? 'closing all connections' : 'letting the commands in flight finish'}`,
+    );
+    if (running === null) return platform.processes.exit(0);
+    if (isStopping) running.disconnectClients();
+    isStopping = true;
+    running.stop();
+  };
+  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: ignored'));
+  if (flags.socket !== undefined) await checkSocket(platform, flags.socket);
+  let onEnd: (error: ServeError | null) => void = () => undefined;
+  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
+  running = await start(onEnd);
+  const error = await ended;
+  running.close();
+  if (error !== null) throw error;
+  log.notice('Stopped.');
+}
+
+/** A proxy that finds its servers by asking sentinels or the nodes of a cluster. */
+function discoveringProxy(platform: Platform, flags: ProxyFlags): ProxyService {
+  const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
+  const { bind: host = DEFAULTS.host, port = PROXY_PORT, replicaPort, metricsPort } = flags;
+  const start: ProxyService['start'] = async (onEnd) => {
+    const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD', triesWholeFiles: true });
+    const settings = {
+      sentinels: flags.sentinel,
+      name: flags.name,
+      cluster: flags.cluster === true ? undefined : flags.cluster,
+      usesHostNames: flags.tls === true,
+      host,
+      port,
+      listenTls: listenTlsFor(platform, flags, log),
+      ...proxySettings(flags),
+      ...loginOptions(logins.watch(log)),
+    };
+    await checkPort(platform, { host, port }, 'clients');
+    if (replicaPort !== undefined) await checkPort(platform, { host, port: replicaPort }, 'replicas');
+    const proxy = new Proxy(flags.tls === true ? platformFor(platform, flags, log) : platform, settings, log);
+    const site =
+      metricsPort === undefined
+        ? null
+        : await listenAs(platform, flags, metricsPort, (await import('../proxy-site.js')).routesOf(proxy));
+    proxy.start((error) => error && onEnd(new ServeError('PORT_IN_USE', error.message)));
+    return {
+      stop: () => proxy.stop(() => onEnd(null)),
+      disconnectClients: () => proxy.disconnectClients(),
+      close: () => site?.close(),
+    };
+  };
+  return { log, start };
+}
