@@ -3,6 +3,45 @@
  * change run `npm run docs`. A name that they have too belongs in stock-names.txt. A key may list several names.
  */
 
+/** The errors and INFO fields that only Vedette's own processes read. The page omits them, as it does directives with `isInternal`. */
+export const INTERNAL_NAMES = {
+  errors: ['OTHERGROUP', 'REMOVED', 'NOSESSION', 'NOMESSAGES', 'WRONGNODE'],
+  fields: [
+    'change_count',
+    'durable_answers_needed',
+    'durable_awaited_copies',
+    'durable_copies',
+    'durable_disk_problem',
+    'durable_disk_slow',
+    'durable_fsync_overdue',
+    'durable_group',
+    'durable_handicap',
+    'durable_history_offset',
+    'durable_history_term',
+    'durable_is_joining',
+    'durable_is_voter',
+    'durable_isolated',
+    'durable_keeps_messages',
+    'durable_list',
+    'durable_master_lost',
+    'durable_master_machine_silent',
+    'durable_member',
+    'durable_priority',
+    'durable_recorded_acknowledgements',
+    'durable_recovering',
+    'durable_replicas',
+    'durable_replicas_needed',
+    'durable_replicas_waiting',
+    'durable_replicas_without_mode',
+    'durable_silent_members',
+    'durable_term',
+    'durable_voters',
+    'durable_witnesses',
+    'replicated_slots',
+    'restore_request',
+  ],
+};
+
 export const LINES = {
   directives: {
     'min-replicas-to-acknowledge':
@@ -14,20 +53,9 @@ export const LINES = {
     'durable-down-when-refused':
       "with that timeout they elect immediately when the master's port refuses connections",
     'durable-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the master that they elect',
-    'durable-handicap': '0 to 15; the lowest takes over among equal replicas. `vedette serve` measures it',
-    'memory-limit-floor':
-      'a master evicts nothing below this. `vedette serve` sets it for [data of a larger master](member.md#memory)',
-    'memory-limit-divisor': 'the server uses `maxmemory` divided by this. `vedette serve --shards` sets it',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
-    'durable-name': 'the name of the member; `vedette serve` sets it',
-    'dataset-state':
-      'the [identity of the dataset](member.md#the-identity-of-a-dataset); `vedette serve` sets it',
-    'durable-wish': 'the desired voters, comma-separated; `vedette serve` sets it',
-    'durable-wish-version': 'the version of the layout with these names; `vedette serve --cluster` sets it',
-    'durable-witness':
-      'host and port of the [witness](../production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master switches over before it shuts down',
     'data-loss-guards':
       'no automatic step destroys the only copy of data; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
@@ -86,10 +114,6 @@ export const LINES = {
       'unknown',
       'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](proxy.md#each-command-once)',
     ],
-    OTHERGROUP: [
-      'no',
-      'between members of `vedette serve`: the sender has the data directory of another group',
-    ],
     OLDRELEASE: [
       'no',
       'a member or durable server is more than one release apart from the receiver; the text explains how to upgrade',
@@ -127,7 +151,6 @@ export const LINES = {
       'no',
       'port 26379 of a member that is [cut off](member.md#a-member-that-is-cut-off); ask another one',
     ],
-    REMOVED: ['no', "the members' secret has changed without this member; only a member gets this"],
     PARTIAL: [
       'in part',
       'proxy of a cluster: a command for [several slots or nodes](cluster-proxy.md#what-is-not-atomic) has failed at some',
@@ -142,9 +165,6 @@ export const LINES = {
     ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
-    NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
-    NOMESSAGES: ['no', 'the master lacks messages that a subscriber has missed; only the proxy gets this'],
-    WRONGNODE: ['no', 'another node has the address that a proxy has connected to; only the proxy gets this'],
   },
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
@@ -166,9 +186,6 @@ export const LINES = {
       'only with [incomplete restores](backups.md#incomplete-restores): their number; whether one is still running, its backup, and the options that select its keys',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
-    replicated_slots: 'under `vedette serve --shards`: the slots that the data of this server cover',
-    'change_count restore_request':
-      'only for the member of this server: the changes of the dataset, and the branch that a restore waits for',
     dataset_id: 'under `vedette serve`: the [identity of the dataset](member.md#the-identity-of-a-dataset)',
     dataset_branch: 'its branch, with the cause and the origin',
     dataset_histories: 'the replication ids whose writes it has, each with the offset at which they end',
@@ -187,36 +204,11 @@ export const LINES = {
     durable_state:
       '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
     min_replicas_to_acknowledge: 'the setting',
-    'durable_group durable_member':
-      'the ids of the group and of this server; empty until the server has loaded its files',
-    'durable_term durable_history_term':
-      'the latest term that the server has promised, and the term of its data',
-    durable_history_offset: 'the offset of its data in that term',
     durable_is_member: '1: this server is a member, and has all that it has acknowledged',
-    durable_is_voter: "1: the group counts this server's vote, also while it is recovering",
-    durable_is_joining: '1: a membership change that adds this server is not complete',
-    durable_recovering: '1: it may lack writes that it has acknowledged',
     durable_counts: '1: it is in sync',
-    'durable_list durable_voters':
-      'at a master of `vedette serve`: the agreed list of members, and those with a vote, as committed',
-    'durable_witnesses durable_copies': 'the voters without data, and the in-sync servers',
     durable_members: 'the servers that vote, including absent ones',
-    durable_replicas: 'the addresses of the replicas among them',
-    durable_replicas_waiting: 'at a master that does not lead: the addresses of the replicas that ask for it',
     durable_members_connected: 'the in-sync replicas that respond',
-    durable_replicas_needed:
-      'the replicas that must have a write now; 0 if a witness lets the master continue alone',
     durable_members_changing: '1: a server is joining or leaving',
-    durable_answers_needed: 'the servers that must answer in an election',
-    durable_replicas_without_mode: 'replicas that are not in durable mode',
-    durable_isolated: '1: the master reaches too few replicas',
-    durable_master_lost: '`refused` or `silent`, if this replica has lost its master',
-    durable_master_machine_silent:
-      "1, while the member of this replica hears nothing of the master's machine",
-    durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
-    durable_handicap: '`durable-handicap`',
-    durable_priority: '`replica-priority` as it is set, also at a master',
-    durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',
     durable_wait:
       'why the server neither accepts writes nor follows: `election`, too few `votes`, missing `copies`, too few `masters` of a cluster or `replicas`, its own `disk` or `priority`, or `no-vote`',
     durable_wait_voters: 'the voters that it waits for, each `silent`, `replaced`, `outdated` or `returning`',
@@ -224,13 +216,6 @@ export const LINES = {
     durable_refusal: 'why the last promotion was refused',
     durable_old_releases:
       'servers that were refused because they are more than one release apart from this one',
-    durable_recorded_acknowledgements:
-      'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
-    durable_disk_slow: '1: a write of the group file takes over half a second',
-    durable_fsync_overdue: '1 while an fsync of the AOF has run for ten seconds',
-    durable_silent_members: 'the members with data whose answers the last election lacked',
-    durable_awaited_copies:
-      'the silent members that may have the only copy of a write, if that was the reason',
     repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
     repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
     repl_earlier_histories:

@@ -14,6 +14,8 @@ const COMMENT = /^\s*(\/\*|\*|\/\/).*$/gm;
 /** The folders whose code answers no client. */
 const OUTSIDE = /^(apps|base\/platform|client|operations\/(check|dashboard|monitoring))\//;
 
+const PUBLIC_DIRECTIVES = Object.keys(DIRECTIVES).filter((name) => DIRECTIVES[name].isInternal !== true);
+
 /** The text of each source file, without comments. */
 export function sourceTexts(isSearched = () => true) {
   return readdirSync(SOURCE, { recursive: true })
@@ -35,7 +37,7 @@ export function namesInCode() {
   const publishes = (file) => /^(cluster|failover|sentinel)\//.test(file);
   return {
     // The table itself marks the directives of newer stock servers.
-    directives: Object.keys(DIRECTIVES).filter((name) => DIRECTIVES[name].isRecent !== true),
+    directives: PUBLIC_DIRECTIVES.filter((name) => DIRECTIVES[name].isRecent !== true),
     sentinelSettings: MASTER_SETTINGS.map(({ name }) => name),
     errors: namesIn(answers, /[`'"]-?([A-Z]{4,}) [A-Za-z$]/g),
     events: namesIn(publishes, /[`']([+-][a-z]+(?:-[a-z]+)*)[`' ]/g),
@@ -51,7 +53,7 @@ export function defaultOf(name) {
 
 /** The directives of a scope under `vedette serve`, each with the flag or directive that changes it. */
 export function directivesOf(scope) {
-  const names = Object.keys(DIRECTIVES).filter((name) => scopeOf(name) === scope);
+  const names = PUBLIC_DIRECTIVES.filter((name) => scopeOf(name) === scope);
   return names.sort().map((name) => ({ name, way: wayToChange(name) }));
 }
 

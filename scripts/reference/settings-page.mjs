@@ -1,6 +1,6 @@
 /** Makes docs/reference/settings.md from the names in the code and their lines. */
 import { readFileSync } from 'node:fs';
-import { LINES } from './lines.mjs';
+import { INTERNAL_NAMES, LINES } from './lines.mjs';
 import { code, GENERATED, table as markdownTable } from './markdown.mjs';
 import { defaultOf, directivesOf, documentedCodes } from './names.mjs';
 
@@ -18,7 +18,9 @@ const ERROR_CLASSES = [
 /** Describes each of Vedette's own names that has no line, and each line whose name is not in the code. */
 export function mismatchesOf(names) {
   return Object.entries(LINES).flatMap(([kind, lines]) => {
-    const described = Object.keys(lines).flatMap((key) => key.split(' '));
+    const described = [...Object.keys(lines), ...(INTERNAL_NAMES[kind] ?? [])].flatMap((key) =>
+      key.split(' '),
+    );
     const missing = names[kind].filter((name) => !described.includes(name) && !STOCK_NAMES.has(name));
     const stale = described.filter((name) => !names[kind].includes(name));
     return [
@@ -63,6 +65,7 @@ export function settingsPage() {
 # Settings, errors, events and INFO fields
 
 This page lists Vedette's additions to Redis and Valkey. The samples in [conf/](../../conf) also describe the common directives.
+A directive, error or INFO field that is neither here nor in their manuals is internal, and may change in any release.
 
 ## Directives
 

@@ -67,6 +67,8 @@ export interface Traits {
   readonly hidden?: boolean;
   /** `CONFIG GET *` leaves it out, because tools for Redis set all listed directives that they do not know to be immutable. */
   readonly isLeftOutOfAll?: boolean;
+  /** Only a member of `vedette serve` sets it, at its own server. The reference and the samples omit it. */
+  readonly isInternal?: boolean;
   /** CONFIG SET requires `enable-protected-configs`. */
   readonly protected?: boolean;
   /** CONFIG SET is refused while a dataset is loaded. */

@@ -23,3 +23,8 @@ test('the line of a removed name is reported', () => {
   const errors = names.errors.filter((name) => name !== 'NOTSAFE');
   expect(mismatchesOf({ ...names, errors })).toContainEqual(expect.stringMatching(/^NOTSAFE has a line/));
 });
+
+test.each(['durable-wish', 'memory-limit-floor', 'durable_is_joining', 'NOSESSION'])(
+  'the page omits the internal name %s',
+  (name) => expect(settingsPage()).not.toContain(name),
+);

@@ -7,8 +7,10 @@ const none = { effect: 'none' } as const;
 
 export const memoryDirectives = {
   maxmemory: memory({ default: 0, min: 0, max: SAFE_MAX }),
-  'memory-limit-divisor': integer({ default: 1, min: 1, max: INT_MAX }),
-  'memory-limit-floor': memory({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true }),
+  // The servers of a machine share `maxmemory`, so each divides it by this.
+  'memory-limit-divisor': integer({ default: 1, min: 1, max: INT_MAX, isInternal: true }),
+  // A master evicts nothing below this, because it may have the data of a larger master.
+  'memory-limit-floor': memory({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true, isInternal: true }),
   'maxmemory-policy': choice(
     [
       'volatile-lru',

@@ -41,12 +41,12 @@ describe('conf/redis.conf', () => {
     for (const example of examples(text)) expect(() => load(example), example).not.toThrow();
   });
 
-  it('conf/redis.conf has every directive with an effect', () => {
+  it('conf/redis.conf has every public directive with an effect', () => {
     const lines = [...text.split('\n'), ...examples(text)];
     const shown = new Set(lines.map((line) => directiveNameOf(splitWords(line)?.[0] ?? '')));
     const table: Record<string, Directive<unknown>> = DIRECTIVES;
     const expected = Object.entries(table).filter(
-      ([, { hidden, effect }]) => hidden !== true && effect !== 'none',
+      ([, { hidden, isInternal, effect }]) => hidden !== true && isInternal !== true && effect !== 'none',
     );
     expect(expected.map(([name]) => name).filter((name) => !shown.has(directiveNameOf(name)))).toEqual([]);
   });
