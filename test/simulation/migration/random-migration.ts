@@ -3,7 +3,7 @@
  * over, restart, move slots and are cloned. The source also returns older or empty. The operator gives a flag of consent only after
  * a message has asked for it, and not always. At the end the operator must reach a serving side by following the messages.
  */
-import type { Step } from '../../../src/apps/vedette/migrate/migrate-command.js';
+import type { Step } from '../../../src/apps/vedette/migrate/migrate-flags.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';

@@ -1,6 +1,6 @@
 /** A migration whose steps and faults a test chooses. The rules of invariants.ts hold throughout. */
 import { expect } from 'vitest';
-import type { Step } from '../../../src/apps/vedette/migrate/migrate-command.js';
+import type { Step } from '../../../src/apps/vedette/migrate/migrate-flags.js';
 import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
 import { PORT } from '../../support/cluster-world.js';
 import { Deployments, type Layout } from './deployments.js';

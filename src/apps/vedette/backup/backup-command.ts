@@ -4,20 +4,9 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { countFrom, parseDuration } from '../option-values.js';
 import { Screen } from '../screen.js';
+import type { BackupFlags } from './backup-flags.js';
 import { publicKeysOption } from './key-flags.js';
-import { addServerOptions, type ServerFlags } from './server-flags.js';
-
-export interface BackupFlags extends ServerFlags {
-  readonly to: string;
-  readonly encryptTo?: string;
-  readonly follow?: true;
-  readonly takeOver?: true;
-  readonly keep?: number;
-  readonly snapshotEvery?: number;
-  readonly bufferMb: number;
-  readonly clientName?: string;
-  readonly json?: true;
-}
+import { addServerOptions } from './server-flags.js';
 
 /** @param onStatus gets the exit status */
 export function addBackupCommand(

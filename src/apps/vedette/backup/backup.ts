@@ -17,7 +17,7 @@ import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Screen } from '../screen.js';
 import { onAskedToEnd, statusOfSignal } from '../signals.js';
-import type { BackupFlags } from './backup-command.js';
+import type { BackupFlags } from './backup-flags.js';
 import { eventText, isWarning } from './event-text.js';
 import { memberLogin } from './member-login.js';
 import { serversFrom } from './server-flags.js';

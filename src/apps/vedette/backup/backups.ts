@@ -30,7 +30,7 @@ import { counted, formatBytes, formatDuration } from '../../../base/text/format.
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Screen } from '../screen.js';
-import type { ListingFlags } from './restore-commands.js';
+import type { ListingFlags } from './restore-flags.js';
 
 const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
   untimed: 'its writes are archived, but have no restore points',

@@ -2,36 +2,12 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import type { SlotMask } from '../../../client/slot-owners.js';
 import { Screen } from '../screen.js';
 import { identityOption } from './key-flags.js';
 import { parseMoment } from './moments.js';
-import { addServerOptions, type ServerFlags } from './server-flags.js';
+import type { ListingFlags, RestoreFlags } from './restore-flags.js';
+import { addServerOptions } from './server-flags.js';
 import { parseSlots } from './slot-ranges.js';
-
-export interface ListingFlags {
-  readonly verify?: true;
-  readonly delete?: number;
-  readonly identity?: readonly string[];
-  readonly json?: true;
-}
-
-export interface RestoreFlags extends ServerFlags {
-  readonly from?: readonly string[];
-  readonly discard?: true;
-  readonly serveIncomplete?: true;
-  readonly identity?: readonly string[];
-  readonly until?: number;
-  readonly toFile?: string;
-  readonly match?: string;
-  readonly slots?: SlotMask;
-  readonly replace?: true;
-  readonly replaceUsers?: true;
-  readonly dataOnly?: true;
-  readonly dryRun?: true;
-  readonly allowIncomplete?: true;
-  readonly json?: true;
-}
 
 const NEEDS_BACKUP = ['from', 'toFile', 'dryRun', 'match'];
 

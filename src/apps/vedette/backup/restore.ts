@@ -26,7 +26,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { Screen } from '../screen.js';
 import { accessFields, printAccess } from './access-text.js';
-import type { RestoreFlags } from './restore-commands.js';
+import type { RestoreFlags } from './restore-flags.js';
 import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;

@@ -15,7 +15,7 @@ import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../o
 import { Screen } from '../screen.js';
 import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { commandLineOf } from './command-line.js';
-import { findEngines } from './engines.js';
+import { findEngines, type EngineFlags } from './engines.js';
 import type { Outputs } from './outputs.js';
 import {
   ELECTION_DELAYS,
@@ -31,15 +31,13 @@ import {
   type TopologyName,
 } from './settings.js';
 
-export interface CompareFlags extends ConfigurationFiles, Limits, Outputs {
+export interface CompareFlags extends ConfigurationFiles, EngineFlags, Limits, Outputs {
   readonly fault?: readonly Fault[];
   readonly trials?: number;
   readonly downAfter?: number;
   readonly rate: number;
   readonly clients: number;
-  readonly engine: readonly EngineName[];
   readonly electionDelay?: readonly ElectionDelay[];
-  readonly stockBin?: readonly string[];
   readonly from?: string;
   readonly durable?: true;
   readonly fast?: true;

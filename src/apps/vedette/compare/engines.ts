@@ -2,13 +2,18 @@
 import type { Platform } from '../../../base/platform/platform.js';
 import { programOf, type Engine } from '../../topologies/programs.js';
 import { findStockEngine, productOf, type Product } from '../../topologies/stock-programs.js';
-import type { CompareFlags } from './command.js';
+import type { EngineName } from '../option-values.js';
 import type { NamedEngine } from './settings.js';
+
+export interface EngineFlags {
+  readonly engine: readonly EngineName[];
+  readonly stockBin?: readonly string[];
+}
 
 /** `stock` stands for one engine for each `--stock-bin`. @throws LabError NOT_STARTED */
 export async function findEngines(
   platform: Platform,
-  { engine: names, stockBin = [] }: Pick<CompareFlags, 'engine' | 'stockBin'>,
+  { engine: names, stockBin = [] }: EngineFlags,
 ): Promise<NamedEngine[]> {
   const found = names.flatMap((name): Engine[] => {
     if (name === 'vedette') return [name];

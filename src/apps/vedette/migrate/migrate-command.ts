@@ -2,43 +2,10 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import type { LoginFlags } from '../../vedette-cli/logins.js';
 import { addLoginOptions } from '../login-flags.js';
 import { countFrom, millisecondsFrom } from '../option-values.js';
-import { addTlsOptions, useDefaultAuthority, type TlsFlags } from '../tls-flags.js';
-
-export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort' | 'unfence';
-
-/** The usual flags for the login and TLS are the target's. */
-export interface MigrateFlags extends LoginFlags, TlsFlags {
-  readonly from?: string;
-  readonly to: string;
-  readonly name?: string;
-  readonly sourceUser?: string;
-  readonly sourcePasswordFile?: string;
-  readonly sourceSentinelUser?: string;
-  readonly sourceSentinelPasswordFile?: string;
-  readonly sourceTls?: true;
-  readonly sourceCacert?: string;
-  readonly sourceCert?: string;
-  readonly sourceCertKey?: string;
-  readonly sourceSni?: string;
-  readonly sourceInsecure?: true;
-  readonly timeout: number;
-  readonly wait: number;
-  readonly json?: true;
-  readonly sample?: number;
-  readonly writersStopped?: true;
-  readonly ignoreUnreachable?: true;
-  readonly sourceLost?: true;
-  readonly replaceCopy?: true;
-  readonly replaceSource?: true;
-  readonly discardCopy?: true;
-  readonly allowWeakFence?: true;
-  readonly allowEviction?: true;
-  readonly verify?: true;
-  readonly yes?: true;
-}
+import { addTlsOptions, useDefaultAuthority } from '../tls-flags.js';
+import type { Step, MigrateFlags } from './migrate-flags.js';
 
 const WRITERS_STOPPED = ['--writers-stopped', 'all writers are stopped, so do not fence the source'] as const;
 const IGNORE_UNREACHABLE = [

@@ -24,7 +24,7 @@ import { SERVER_PORT } from '../option-values.js';
 import { MemberAccess } from '../serve/member-access.js';
 import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
-import type { MigrateFlags } from './migrate-command.js';
+import type { MigrateFlags } from './migrate-flags.js';
 
 type SideFlags = LoginFlags & TlsFlags & Pick<MigrateFlags, 'timeout' | 'name' | 'allowEviction'>;
 type Warn = (text: string) => void;

@@ -28,7 +28,7 @@ import { PasswordFileError } from '../../../base/config/password-file.js';
 import { isConfirmed } from '../confirmation.js';
 import { Screen } from '../screen.js';
 import { onAskedToEnd } from '../signals.js';
-import type { MigrateFlags, Step } from './migrate-command.js';
+import type { MigrateFlags, Step } from './migrate-flags.js';
 import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
 import { openSource, openTarget, withRecordedSource } from './sides.js';
 

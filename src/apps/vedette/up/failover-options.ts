@@ -1,7 +1,7 @@
 /** The options `--durable`, `--fast` and `--guards` of `vedette up`. */
 import { acknowledgementsFor } from '../../topologies/durability.js';
 import type { TopologySettings } from '../../topologies/topology.js';
-import type { UpFlags } from './up-command.js';
+import type { UpFlags } from './up-plan.js';
 
 /**
  * The settings of the topology. Without an option a kept topology keeps its own setting.

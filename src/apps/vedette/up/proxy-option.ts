@@ -3,7 +3,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { isPortFree } from '../../topologies/ports/ports.js';
 import type { SentinelTopologySettings } from '../../topologies/sentinel-topology.js';
 import { HOST } from '../../topologies/topology.js';
-import type { UpFlags } from './up-command.js';
+import type { UpFlags } from './up-plan.js';
 
 /**
  * The setting of the topology.

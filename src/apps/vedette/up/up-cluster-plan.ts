@@ -11,7 +11,7 @@ import { outgoingPortsWarning, portChoiceOf, portsNear, startAtPort } from './po
 import { proxyFrom } from './proxy-option.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
-import type { Plan, PlanContext, UpFlags } from './up-command.js';
+import type { Plan, PlanContext, UpFlags } from './up-plan.js';
 import { counted } from '../wrap.js';
 
 export const DEFAULT_NODE_PORT = 7000;

@@ -2,7 +2,6 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
 import {
   countFrom,
@@ -14,43 +13,19 @@ import {
 } from '../option-values.js';
 import { addConfigOption, addSentinelConfigOptions, printNotes } from '../configuration-flags.js';
 import { fittedTo } from '../../topologies/imported/engine-lines.js';
-import {
-  importConfiguration,
-  type ConfigurationFiles,
-  type ImportedConfiguration,
-} from '../../topologies/imported/imported-configuration.js';
+import { importConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
 import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
+import type { UpFlags, PlanContext, Plan } from './up-plan.js';
 import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
 import { portChoiceOf } from './port-advice.js';
 import { relaysFor, type RelayFlags, type Relays } from './relay-options.js';
 import type { ControlOptions } from './up-control.js';
 import { up } from './up.js';
-
-/** Options of `up sentinel` and `up cluster`. */
-export interface UpFlags extends RelayFlags, ConfigurationFiles {
-  readonly replicas: number;
-  readonly port: number;
-  readonly dir?: string;
-  readonly engine: Engine;
-  readonly json?: true;
-  readonly exec?: string;
-  readonly verbose?: true;
-  readonly durable?: true;
-  readonly fast?: true;
-  readonly guards?: true;
-  readonly demo?: true;
-  readonly proxy?: true;
-  readonly proxyPort?: number;
-  readonly tls?: true;
-  readonly watch?: true;
-  readonly watchPort?: number;
-  readonly controlPort?: number;
-}
 
 /** The options as they were typed, with the name of an engine instead of its programs. */
 type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
@@ -66,21 +41,6 @@ interface UpServeFlags
 
 const DIR_HELP = 'keep configuration, logs and data in this directory, and reuse them on the next run';
 const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
-
-/** All that a plan needs besides the flags. */
-export interface PlanContext {
-  readonly command: Command;
-  readonly directory: KeptDirectory | null;
-  readonly imported: ImportedConfiguration | null;
-  readonly relays: Relays;
-}
-
-/** The topology to start: its description, and the function that starts it. */
-export interface Plan {
-  readonly summary: string;
-  /** @param warn prints a warning */
-  readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
-}
 
 /** @param onStatus gets the exit status */
 export function addUpCommands(

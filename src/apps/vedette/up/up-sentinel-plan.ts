@@ -15,7 +15,7 @@ import { portChoiceOf, startAtPort } from './port-advice.js';
 import { proxyFrom } from './proxy-option.js';
 import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
-import type { Plan, PlanContext, UpFlags } from './up-command.js';
+import type { Plan, PlanContext, UpFlags } from './up-plan.js';
 import { demonstrateSentinel } from './up-sentinel.js';
 import { counted } from '../wrap.js';
 

@@ -1,0 +1,46 @@
+/** The input and the result of planning a topology for `vedette up`. */
+import type { Command } from 'commander';
+import type { Demonstration } from './demonstration.js';
+import type { KeptDirectory } from './kept-directory.js';
+import type {
+  ConfigurationFiles,
+  ImportedConfiguration,
+} from '../../topologies/imported/imported-configuration.js';
+import type { Engine } from '../../topologies/programs.js';
+import type { RelayFlags, Relays } from './relay-options.js';
+
+/** Options of `up sentinel` and `up cluster`. */
+export interface UpFlags extends RelayFlags, ConfigurationFiles {
+  readonly replicas: number;
+  readonly port: number;
+  readonly dir?: string;
+  readonly engine: Engine;
+  readonly json?: true;
+  readonly exec?: string;
+  readonly verbose?: true;
+  readonly durable?: true;
+  readonly fast?: true;
+  readonly guards?: true;
+  readonly demo?: true;
+  readonly proxy?: true;
+  readonly proxyPort?: number;
+  readonly tls?: true;
+  readonly watch?: true;
+  readonly watchPort?: number;
+  readonly controlPort?: number;
+}
+
+/** All that a plan needs besides the flags. */
+export interface PlanContext {
+  readonly command: Command;
+  readonly directory: KeptDirectory | null;
+  readonly imported: ImportedConfiguration | null;
+  readonly relays: Relays;
+}
+
+/** The topology to start: its description, and the function that starts it. */
+export interface Plan {
+  readonly summary: string;
+  /** @param warn prints a warning */
+  readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
+}
