@@ -3,7 +3,7 @@
  * server-side code has no promises, and the document names every folder.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, relative, resolve, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { importProblem, layerOf, LAYERS } from '../../../scripts/source-layers.mjs';
 
@@ -30,6 +30,20 @@ function importsOf(path: string): string[] {
   return [...text.matchAll(/(?<!-)(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1]);
 }
 
+/** Finds cycles in a graph of imports. Each is the list of its files. */
+function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[][] {
+  const cycles: string[][] = [];
+  const visited = new Set<string>();
+  const visit = (file: string, path: readonly string[]): void => {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file]);
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const imported of imports.get(file) ?? []) visit(imported, [...path, file]);
+  };
+  for (const file of imports.keys()) visit(file, []);
+  return cycles;
+}
+
 const files = sourceFiles();
 
 describe('the source tree', () => {
@@ -46,6 +60,23 @@ describe('the source tree', () => {
       }),
     );
     expect(problems).toEqual([]);
+  });
+
+  it('has no import cycle in apps/, not even through types or dynamic imports', () => {
+    const moduleOf = (path: string): string => relative(SOURCE, path).replace(/(\.d)?\.[jt]s$/, '');
+    const imports = new Map(
+      sourceFiles(join(SOURCE, 'apps')).map((file) => [
+        moduleOf(file),
+        importsOf(file)
+          .filter((specifier) => specifier.startsWith('.'))
+          .map((specifier) => moduleOf(resolve(dirname(file), specifier))),
+      ]),
+    );
+    expect(cyclesIn(imports)).toEqual([]);
+    // The check finds a cycle as soon as one import points back.
+    const program = join('apps', 'vedette', 'program');
+    imports.set(join('apps', 'vedette', 'screen'), [program]);
+    expect(cyclesIn(imports).flat()).toContain(program);
   });
 
   it('does not import the simulator', () => {

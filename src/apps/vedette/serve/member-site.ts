@@ -2,26 +2,12 @@
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { openSite, respond, type Route } from '../../../operations/monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
-import type { Proxy } from '../../../proxy/proxy.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
 import { passwordHash } from '../../../member/model/users.js';
-
-export interface Service {
-  readonly isReady: boolean;
-  /** Only for a proxy that is no member. */
-  readonly isListening?: boolean;
-  readonly acceptedPasswordHashes: readonly string[];
-  readonly proxy: Proxy | null;
-  readonly observerLogin: Credentials | null;
-  readonly report?: Report;
-  readonly otherReports: readonly Report[];
-  subscribe(subscriber: () => void): () => void;
-  /** A proxy that is no member has {@link otherReports} only until the returned function is called. */
-  followReports?(onFirstReports: () => void): () => void;
-}
+import type { Service } from './service.js';
 
 export async function openMemberSite(
   machine: Machine,

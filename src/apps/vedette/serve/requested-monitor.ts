@@ -6,7 +6,7 @@ import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Route } from '../../../operations/monitoring/web/site.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { Report } from '../../../member/model/report.js';
-import type { Service } from './member-site.js';
+import type { Service } from './service.js';
 
 /** Longer than the usual intervals of scrapes and health checks, because a first reading waits for silent members. */
 const UNWATCHED_MS = 90_000;

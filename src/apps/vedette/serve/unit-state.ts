@@ -3,7 +3,7 @@ import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { withoutLineBreaks } from '../../../base/resp/ascii.js';
-import type { Service } from './member-site.js';
+import type { Service } from './service.js';
 
 /** The time for the stop itself, after the wait for the member's turn. */
 const STOP_TIMEOUT_MS = 60_000;
