@@ -88,7 +88,7 @@ it(
 );
 
 it(
-  'Redis loads every acknowledged write after a power failure and vedette-check-aof',
+  'after a power failure Redis refuses the AOF, and loads every acknowledged write after vedette-check-aof',
   { timeout: TIMEOUT_MS },
   async (context) => {
     needs('redis');
@@ -102,6 +102,18 @@ it(
       await server.kill();
       await disk.cutPower();
       const manifest = join(directory, 'appendonlydir', 'appendonly.aof.manifest');
+      const flags = [
+        '--port',
+        '0',
+        '--unixsocket',
+        'refused.sock',
+        '--appendonly',
+        'yes',
+        '--dir',
+        directory,
+      ];
+      const refused = spawnSync('redis-server', flags, { encoding: 'utf8', timeout: TIMEOUT_MS / 10 });
+      expect([refused.status, refused.stdout]).toEqual([1, expect.stringContaining('run vedette-check-aof')]);
       const check = spawnSync(process.execPath, [join(ROOT, 'bin', 'vedette-check-aof'), manifest], {
         encoding: 'utf8',
       });

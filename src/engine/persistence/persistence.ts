@@ -9,6 +9,7 @@ import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
 import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
 import { DatasetLoss } from './dataset-loss.js';
+import { hasOnlyCopy } from './only-copy.js';
 import { FileLocks } from './file-locks.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
@@ -98,9 +99,8 @@ export class Persistence {
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
     const { server, aof } = this;
-    const { appendonly, 'min-replicas-to-acknowledge': acknowledgements } = server.config.values;
-    const isOnlyCopy =
-      appendonly && server.role === 'master' && acknowledgements === 0 && server.administration === null;
+    const { appendonly } = server.config.values;
+    const isOnlyCopy = appendonly && hasOnlyCopy(server) && server.administration === null;
     const loss = isOnlyCopy ? aof.unloaded.lostManifestProblem : null;
     if (loss !== null) return done(loss, null);
     if (!appendonly) {

@@ -11,6 +11,7 @@ import {
   parseManifest,
   type Manifest,
 } from '../../engine/persistence/aof/manifest.js';
+import { presentSegments } from '../../engine/persistence/aof/journal/files.js';
 import { describeWrongLength } from '../../engine/persistence/aof/wrong-length.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
@@ -77,9 +78,7 @@ export class LogCheck {
       return;
     }
     this.print('Start checking Old-Style AOF');
-    const manifestPath = manifestPathOf(path);
-    if (manifestPath !== path && this.platform.disk.statusSync(manifestPath) !== null)
-      await this.completeFromJournal(manifestPath, null);
+    await this.completeFromJournal(this.journalBeside(path));
     const verdict = await this.checkFile(path, path, true, beginsWithSnapshot(beginning));
     this.report(verdict, path, 'AOF');
   }
@@ -87,7 +86,7 @@ export class LogCheck {
   private async checkManifest(path: string): Promise<void> {
     this.print('Start checking Multi Part AOF');
     const manifest = this.readManifest(path);
-    await this.completeFromJournal(path, manifest);
+    await this.completeFromJournal(this.journalOf(path, manifest));
     const files = filesToLoad(manifest);
     let announcesIncrements = true;
     for (const file of files) {
@@ -108,18 +107,39 @@ export class LogCheck {
     this.print('All AOF files and manifest are valid');
   }
 
-  private async completeFromJournal(path: string, manifest: Manifest | null): Promise<void> {
-    const journal = this.journalOf(path);
-    if (!journal.exists) return;
-    const error = await journal.completeLog(
-      manifest ?? this.readManifest(path),
-      this.options.acceptsEdits === true,
+  private async completeFromJournal(journal: CrashJournal | null): Promise<void> {
+    if (journal === null) return;
+    const error = await journal.completeLog(this.options.acceptsEdits === true, (reason, isLoss) =>
+      this.consentToJournalRemoval(reason, isLoss),
     );
     if (error !== null) this.fail(`Cannot complete the AOF from its journal: ${systemErrorText(error)}`);
   }
 
-  private journalOf(manifestPath: string): CrashJournal {
-    return new CrashJournal(this.platform.disk, manifestPath, (text) => this.print(text));
+  private async consentToJournalRemoval(reason: string, isLoss: boolean): Promise<boolean> {
+    this.print(`${reason}.`);
+    if (this.options.acceptsEdits === true) return true;
+    if (!this.options.fix) {
+      if (isLoss) this.fail('AOF is not valid. Use the --fix option to continue without these writes.');
+      this.print('If no server uses these files, the --fix option removes the journal without a loss.');
+      return false;
+    }
+    if (!(await this.console.confirm('Continue? [y/N]: '))) this.fail('Aborting...');
+    return true;
+  }
+
+  private journalOf(manifestPath: string, manifest: Manifest): CrashJournal {
+    return new CrashJournal(this.platform.disk, manifestPath, manifest, (text) => this.print(text));
+  }
+
+  /** Null unless the file is an increment with a manifest and a journal. */
+  private journalBeside(path: string): CrashJournal | null {
+    const { disk } = this.platform;
+    const manifestPath = manifestPathOf(path);
+    const hasJournal =
+      manifestPath !== path &&
+      disk.statusSync(manifestPath) !== null &&
+      presentSegments(disk, manifestPath).length > 0;
+    return hasJournal ? this.journalOf(manifestPath, this.readManifest(manifestPath)) : null;
   }
 
   private async checkWatermark(path: string, manifest: Manifest): Promise<void> {
@@ -136,8 +156,7 @@ export class LogCheck {
   }
 
   private async truncate(path: string, sizeBytes: number): Promise<void> {
-    const journal = this.journalOf(manifestPathOf(path));
-    const error = journal.exists ? await journal.invalidate() : null;
+    const error = (await this.journalBeside(path)?.invalidate()) ?? null;
     if (error !== null) this.fail(`Cannot rename the AOF journal: ${systemErrorText(error)}`);
     await truncateFile(this.platform.disk, path, sizeBytes);
     this.acceptLength(manifestPathOf(path));

@@ -6,8 +6,8 @@
  */
 import { basename, dirname, join } from 'node:path';
 import type { Disk } from '../../base/platform/platform.js';
-import { presentSegments, removeJournal } from '../../engine/persistence/aof/journal/files.js';
-import type { Manifest } from '../../engine/persistence/aof/manifest.js';
+import { deleteSegments, presentSegments } from '../../engine/persistence/aof/journal/files.js';
+import { formatManifest, withoutJournal, type Manifest } from '../../engine/persistence/aof/manifest.js';
 import { FailedSyncs } from '../../engine/persistence/aof/recovery/failed-syncs.js';
 import { JournalReplay } from '../../engine/persistence/aof/recovery/journal-replay.js';
 import { logLockName } from '../../engine/persistence/file-locks.js';
@@ -15,52 +15,85 @@ import { LOCK_FILE } from '../../instance/launch/member-files.js';
 
 type Outcome = Promise<Error | null>;
 
+/** Resolves to whether the operator agrees to the removal of the journal. @param isLoss the AOF may lack some of its writes */
+export type Consent = (reason: string, isLoss: boolean) => Promise<boolean>;
+
+const NO_LOCK =
+  'The manifest lists a journal, so Redis refuses it, and no lock file shows that the server has stopped';
+
 export class CrashJournal {
   private readonly replay: JournalReplay;
 
   constructor(
     private readonly disk: Disk,
     private readonly manifestPath: string,
+    private readonly manifest: Manifest,
     private readonly print: (text: string) => void,
   ) {
     this.replay = new JournalReplay(disk, manifestPath, print);
   }
 
-  get exists(): boolean {
-    return presentSegments(this.disk, this.manifestPath).length > 0;
-  }
-
   /** @param isEdited the operator has changed the AOF on purpose, and may have removed its end */
-  completeLog(manifest: Manifest, isEdited: boolean): Outcome {
-    const { disk, manifestPath, replay } = this;
+  completeLog(isEdited: boolean, consent: Consent): Outcome {
+    const { disk, manifestPath, manifest, replay } = this;
+    const isListed = manifest.journal.length > 0;
     return this.unlessInUse(async (isLocked) => {
       const readError = await new Promise<Error | null>((resolve) => replay.compare(manifest, resolve));
-      const { state } = replay;
+      const { state, corruption } = replay;
       if (readError !== null || state === 'missing') return readError;
-      if (isEdited && (state === 'short' || state === 'mismatch')) return this.setAside();
-      // The operator may still put the right file back, and a read-only copy can be checked as it is.
-      if (state === 'mismatch' || (state === 'complete' && !isLocked)) return null;
-      const error = await new Promise<Error | null>((resolve) => replay.apply(resolve));
-      // The next start replaces a file whose fsync has failed, and may need the journal for that.
-      const isNeeded =
-        replay.mayHaveOtherWrites || new FailedSyncs(disk, () => manifestPath).list().length > 0;
-      if (error !== null || !isLocked || isNeeded) return error;
-      return new Promise((resolve) => removeJournal(disk, manifestPath, resolve));
+      if (isEdited && (state === 'short' || state === 'mismatch')) return this.discard();
+      // The operator may still put the right file back.
+      if (state === 'mismatch' && corruption === null) return null;
+      // A read-only copy can be checked as it is.
+      const isChecked = state === 'complete' && !isLocked;
+      const error = isChecked ? null : await new Promise<Error | null>((resolve) => replay.apply(resolve));
+      if (error !== null) return error;
+      if (corruption !== null) return (await consent(corruption, true)) ? this.discard() : null;
+      if (new FailedSyncs(disk, () => manifestPath).list().length > 0) {
+        this.print(
+          'An fsync of the AOF has failed. The journal stays until a Vedette server has replaced that file.',
+        );
+        return null;
+      }
+      if (!isLocked && !(isListed && (await consent(NO_LOCK, false)))) return null;
+      return (
+        (isListed ? await this.save(withoutJournal(manifest)) : null) ??
+        new Promise((resolve) => deleteSegments(disk, manifestPath, resolve))
+      );
     });
   }
 
   /** Precedes a truncation of the AOF, which the next start would otherwise undo. */
   invalidate(): Outcome {
-    return this.unlessInUse(() => this.setAside());
+    return this.unlessInUse(() => this.discard());
   }
 
-  private setAside(): Outcome {
+  /** The manifest records the decision, because a durable server must not claim to have all its acknowledged writes. */
+  private async discard(): Outcome {
     this.print('The next start will not add the writes in the AOF journal.');
-    return new Promise((resolve) => this.replay.setAside(resolve));
+    return (
+      (await this.save({ ...withoutJournal(this.manifest), isJournalDiscarded: true })) ??
+      new Promise((resolve) => this.replay.setAside(resolve))
+    );
+  }
+
+  /** Writes in place, so that the file keeps its owner when root runs the check. */
+  private save(manifest: Manifest): Outcome {
+    const bytes = Buffer.from(formatManifest(manifest), 'latin1');
+    return new Promise((resolve) =>
+      this.disk.open(this.manifestPath, 'update', (openError, handle) => {
+        if (handle === null) return resolve(openError);
+        const close = (error: Error | null): void => handle.close(() => resolve(error));
+        const sync = (error: Error | null): void => (error === null ? handle.sync(close) : close(error));
+        handle.write(bytes, (error) => (error === null ? handle.truncate(bytes.length, sync) : close(error)));
+      }),
+    );
   }
 
   /** Only a lock proves that no server runs, and a copy or a container may not have its file. */
   private async unlessInUse(work: (isLocked: boolean) => Outcome): Outcome {
+    if (this.manifest.journal.length === 0 && presentSegments(this.disk, this.manifestPath).length === 0)
+      return null;
     const locks = this.lockPaths.map((path) => this.disk.lockSync?.(path) ?? 'unsupported');
     try {
       if (!locks.includes('taken')) return await work(locks.length > 0 && !locks.includes('unsupported'));

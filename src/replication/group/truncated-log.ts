@@ -6,6 +6,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import { ManifestError } from '../../engine/persistence/aof/manifest.js';
 import { usesWatermark } from '../../engine/persistence/aof/watermark-recorder.js';
+import { hasOnlyCopy } from '../../engine/persistence/only-copy.js';
 import type { Server } from '../../engine/server/server.js';
 import { withoutClaim } from '../../failover/durable/persistent-state.js';
 import { GroupFile } from './group-file.js';
@@ -21,13 +22,12 @@ export function giveUpClaim({ config, platform: { disk } }: Server): void {
 export function checkLogLength(server: Server, { directory, watermark }: Aof): string | null {
   if (!usesWatermark(server)) return null;
   const { disk } = server.platform;
-  const { values } = server.config;
   try {
     directory.load();
     watermark.acknowledged = directory.watermark.read()?.acknowledged ?? null;
     const loss = directory.watermark.findLoss(directory.manifest);
     if (loss === null) return null;
-    const isOnlyCopy = values['min-replicas-to-acknowledge'] === 0 && server.role === 'master';
+    const isOnlyCopy = hasOnlyCopy(server);
     // A disk that has lost writes can look like a restored copy, so a member leaves that to its operator.
     const isRestoredCopy = loss.isRestoredCopy && server.administration === null;
     if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)

@@ -10,6 +10,7 @@ import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan, PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
 import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
+import { BareGroup } from '../../support/bare-group.js';
 import { testMutations, testMutationsWith } from './mutation.js';
 import { all, patch } from './patch.js';
 import { journaledDeadWrite } from './rewind-stories.js';
@@ -102,7 +103,7 @@ testMutations([
           },
       ),
     plan: blackout,
-    timings: 5,
+    timings: 15,
     rules: RULES,
   },
   {
@@ -169,5 +170,39 @@ testMutationsWith(() => {
       ),
     plan: () => null,
     rules: ['returned-data'],
+  },
+]);
+
+/** Only `a` and `b` have the last write, and an operator deletes the journal of `b` after a blackout. */
+function deletedJournal(): { rule: string; report: string } | null {
+  const group = new BareGroup({ fsync: 'always' });
+  group.each('c', 'kill');
+  group.advance(2000);
+  for (let i = 1; i <= 6; i++) group.call('a', 'SET', 'last', i);
+  group.each('ab', 'lose power');
+  for (const letter of 'ab')
+    group.virtualWorld.host('b').disk.unlink(`/b/appendonlydir/appendonly.aof.journal-${letter}`);
+  group.each('bc', 'start');
+  group.advance(10_000);
+  group.each('a', 'start');
+  group.write();
+  const last = group.call(group.masters[0], 'GET', 'last');
+  return last === '6' ? null : { rule: 'durable-writes', report: `the key has ${String(last)} instead of 6` };
+}
+
+testMutationsWith(deletedJournal, [
+  {
+    name: 'a start does not notice that the journal is missing',
+    apply: () =>
+      patch(
+        JournalReplay,
+        'compare',
+        (compare) =>
+          function (this: JournalReplay, manifest, done) {
+            compare.call(this, { ...manifest, journal: [] }, done);
+          },
+      ),
+    plan: () => null,
+    rules: ['durable-writes'],
   },
 ]);

@@ -40,9 +40,9 @@ export function damageFiles(
   harm: Exclude<Harm, 'older'> = 'zeros',
 ): void {
   const { disk } = world.virtualWorld.host(host);
-  // The journal could undo such harm to a short log.
+  // The journal could undo such harm to a short log. Its files stay, because their absence alone would reveal a loss.
   if (pattern === DAMAGED_FILES.log && (harm === 'cut' || harm === 'zeros'))
-    for (const path of readFiles(world, host, JOURNAL).keys()) disk.unlink(path);
+    for (const path of readFiles(world, host, JOURNAL).keys()) disk.put(path, '');
   for (const [path, text] of readFiles(world, host, pattern)) {
     const quarter = Math.ceil(text.length / 4);
     if (harm === 'removed') disk.unlink(path);

@@ -30,7 +30,7 @@ function restartDamaged(world: ServedWorld, host: string, pattern: RegExp): void
   world.kill(host);
   damageFiles(world, host, pattern);
   // The journal of so short a log would repair it.
-  if (pattern === LOG) damageFiles(world, host, /\.journal-/, 'removed');
+  if (pattern === LOG) damageFiles(world, host, /\.journal-/, 'emptied');
   world.start(host);
 }
 

@@ -11,15 +11,17 @@ import { isSystemError } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
-import { removeJournal } from './journal/files.js';
+import { deleteSegments } from './journal/files.js';
 import {
   EMPTY_MANIFEST,
   filesToLoad,
   formatManifest,
   isEmptyManifest,
   ManifestError,
+  mentionsJournal,
   parseManifest,
   withoutHistory,
+  withoutJournal,
   type LogFile,
   type Manifest,
 } from './manifest.js';
@@ -42,6 +44,7 @@ export class LogDirectory {
   /** Whether the files are those of this process's dataset, or may be replaced. */
   isOwn = false;
   private isLoaded = false;
+  private journalRemovals = 0;
   /** The first change is under way, and the others wait. */
   private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
 
@@ -205,15 +208,35 @@ export class LogDirectory {
       if (!isSystemError(error)) throw error;
       return done(error);
     }
-    removeJournal(this.disk, this.manifestPath, done);
+    this.removeJournal(done);
+  }
+
+  /** A new journal must wait while this is true, because its files would be deleted too. */
+  get isRemovingJournal(): boolean {
+    return this.journalRemovals > 0;
+  }
+
+  /** Deletes the journal durably. The manifest changes first, so that a crash in between does not look like a lost journal. */
+  removeJournal(done: Done): void {
+    const end: Done = (error) => {
+      this.journalRemovals--;
+      done(error);
+    };
+    this.journalRemovals++;
+    this.unlistJournal((error) =>
+      error === null ? deleteSegments(this.disk, this.manifestPath, end) : end(error),
+    );
+  }
+
+  /** Removes the journal from the manifest, and leaves its files. */
+  unlistJournal(done: Done): void {
+    this.update((manifest) => (mentionsJournal(manifest) ? withoutJournal(manifest) : null), done);
   }
 
   /** Cuts a file that is not open, durably. */
   truncate(path: string, sizeBytes: number, done: Done): void {
     const cut: Done = (error) => (error === null ? this.truncateFile(path, sizeBytes, done) : done(error));
-    removeJournal(this.disk, this.manifestPath, (error) =>
-      error === null ? this.watermark.remove(cut) : done(error),
-    );
+    this.removeJournal((error) => (error === null ? this.watermark.remove(cut) : done(error)));
   }
 
   private truncateFile(path: string, sizeBytes: number, done: Done): void {

@@ -1,6 +1,7 @@
 /**
  * The manifest of an append-only log lists its files. Pure functions: they parse and format the text, and make the
- * changes of a rewrite. The format is Redis's.
+ * changes of a rewrite. The format is Redis's, plus files of type `j` while a journal may have writes that the other files lack. Programs
+ * that cannot read the journal refuse that type, instead of starting without those writes.
  *
  * A manifest is immutable: each step makes a new one, which is valid when it is on disk.
  */
@@ -20,6 +21,10 @@ export interface Manifest {
   readonly increments: readonly LogFile[];
   /** Files that a rewrite has replaced and that are to be deleted when no replica needs them. */
   readonly history: readonly LogFile[];
+  /** The files that a start must find before it can trust the end of the last increment (journal/journal.ts). */
+  readonly journal: readonly LogFile[];
+  /** An operator has chosen to continue without the journal, and no server has started since. */
+  readonly isJournalDiscarded: boolean;
   /** The highest sequence numbers so far. */
   readonly baseSequence: number;
   readonly incrementSequence: number;
@@ -29,9 +34,15 @@ export const EMPTY_MANIFEST: Manifest = {
   base: null,
   increments: [],
   history: [],
+  journal: [],
+  isJournalDiscarded: false,
   baseSequence: 0,
   incrementSequence: 0,
 };
+
+/** Redis prints the line that it refuses, so its operator sees this field. */
+const JOURNAL_HINT = ' hint "run vedette-check-aof on this manifest first"';
+const JOURNAL_DISCARDED_LINE = '# The journal was discarded';
 
 /** The length limit of a line. */
 const LINE_LIMIT_BYTES = 1024;
@@ -73,6 +84,7 @@ export function parseManifest(text: string): Manifest {
     }
     const line = text.slice(start, newline);
     start = newline + 1;
+    if (line === JOURNAL_DISCARDED_LINE) manifest = { ...manifest, isJournalDiscarded: true };
     if (line.startsWith('#')) continue;
     const fail = (reason: string): never => {
       throw new ManifestError(reason, lineNumber, line);
@@ -103,6 +115,8 @@ function withLine(manifest: Manifest, line: string, fail: (reason: string) => ne
       return { ...manifest, base: file, baseSequence: sequence };
     case 'h':
       return { ...manifest, history: [...manifest.history, file] };
+    case 'j':
+      return { ...manifest, journal: [...manifest.journal, file] };
     case 'i':
       if (sequence <= manifest.incrementSequence) return fail('Found a non-monotonic sequence number');
       return withIncrement(manifest, file);
@@ -119,6 +133,8 @@ export function formatManifest(manifest: Manifest): string {
     ...(manifest.base === null ? [] : [line(manifest.base, 'b')]),
     ...manifest.history.map((file) => line(file, 'h')),
     ...manifest.increments.map((file) => line(file, 'i')),
+    ...manifest.journal.map((file) => line(file, `j${JOURNAL_HINT}`)),
+    manifest.isJournalDiscarded ? `${JOURNAL_DISCARDED_LINE}\n` : '',
   ].join('');
 }
 
@@ -174,6 +190,22 @@ export function withBase(manifest: Manifest, base: LogFile, kept: number): Manif
 
 export function withoutHistory(manifest: Manifest, deleted = manifest.history): Manifest {
   return { ...manifest, history: manifest.history.filter((file) => !deleted.includes(file)) };
+}
+
+/** The suffixes of the journal's two files. */
+export const JOURNAL_SUFFIXES = ['.journal-a', '.journal-b'];
+
+export function withJournal(manifest: Manifest, baseName: string): Manifest {
+  const journal = JOURNAL_SUFFIXES.map((suffix, i) => ({ name: baseName + suffix, sequence: i + 1 }));
+  return { ...manifest, journal };
+}
+
+export function withoutJournal(manifest: Manifest): Manifest {
+  return { ...manifest, journal: [], isJournalDiscarded: false };
+}
+
+export function mentionsJournal({ journal, isJournalDiscarded }: Manifest): boolean {
+  return journal.length > 0 || isJournalDiscarded;
 }
 
 /** The path with which the names of the other files beside a manifest begin. */

@@ -71,6 +71,7 @@ describe('after a power failure', () => {
       expect(await check({}, path)).toBe(true);
       expect(output).toContain(`Completed ${INCREMENT} up to byte ${whole.length}`);
       expect([disk.durableText(INCREMENT), journalFiles()]).toEqual([whole, []]);
+      expect(disk.durableText(MANIFEST)).not.toContain('journal');
     },
   );
 
@@ -78,6 +79,21 @@ describe('after a power failure', () => {
     disk.unlink(LOCK);
     expect(await check()).toBe(true);
     expect([disk.durableText(INCREMENT), journalFiles()]).toEqual([whole, JOURNAL]);
+    expect(output).toContain('Redis refuses it');
+    expect(await check({ fix: true })).toBe(true);
+    expect(journalFiles()).toEqual([]);
+    expect(disk.durableText(MANIFEST)).not.toContain('journal');
+  });
+
+  it('only --fix continues without a journal that is missing', async () => {
+    for (const name of JOURNAL) disk.unlink(`${LOG_DIRECTORY}/${name}`);
+    expect(await check()).toBe(false);
+    expect(output).toContain('The AOF journal is missing');
+    expect(await check({ fix: true })).toBe(true);
+    expect(disk.durableText(MANIFEST)).toMatch(/type i\n# The journal was discarded\n$/);
+    expect(await check()).toBe(true);
+    expect(start().call('MGET', 'd', 'last')).toEqual(['first', null]);
+    expect(disk.text(MANIFEST)).not.toContain('journal');
   });
 
   it('a journal that does not match is not applied, and serves when the right file is back', async () => {

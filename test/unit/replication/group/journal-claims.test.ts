@@ -1,5 +1,11 @@
 /** What a durable server claims about files whose last writes are only in the journal. */
 import { expect, test } from 'vitest';
+import type { FileSystem } from '../../../../src/base/platform/virtual/index.js';
+import {
+  formatManifest,
+  parseManifest,
+  withoutJournal,
+} from '../../../../src/engine/persistence/aof/manifest.js';
 import { BareGroup } from '../../../support/bare-group.js';
 
 /** Only `a` and `b` have the last writes. */
@@ -7,18 +13,28 @@ function afterBlackout(): BareGroup {
   const group = new BareGroup({ fsync: 'always' });
   group.each('c', 'kill');
   group.advance(2000);
-  for (const key of ['first', 'second', 'third', 'fourth']) expect(group.call('a', 'SET', key, 1)).toBe('OK');
+  for (const key of ['first', 'second', 'third', 'fourth', 'fifth', 'sixth'])
+    expect(group.call('a', 'SET', key, 1)).toBe('OK');
   group.each('ab', 'lose power');
   return group;
 }
 
-test('with a corrupt journal the group waits for the intact copy', () => {
+const PREFIX = '/b/appendonlydir/appendonly.aof';
+const JOURNAL = [`${PREFIX}.journal-a`, `${PREFIX}.journal-b`];
+
+const LOSSES: Record<string, (disk: FileSystem) => void> = {
+  corrupt: (disk) => JOURNAL.forEach((path) => disk.put(path, disk.text(path)!.replace('fourth', 'broken'))),
+  deleted: (disk) => JOURNAL.forEach((path) => disk.unlink(path)),
+  discarded: (disk) => {
+    LOSSES.deleted(disk);
+    const manifest = withoutJournal(parseManifest(disk.text(`${PREFIX}.manifest`)!));
+    disk.put(`${PREFIX}.manifest`, formatManifest({ ...manifest, isJournalDiscarded: true }));
+  },
+};
+
+test.each(Object.keys(LOSSES))('with a %s journal the group waits for the intact copy', (loss) => {
   const group = afterBlackout();
-  const { disk } = group.virtualWorld.host('b');
-  for (const letter of 'ab') {
-    const path = `/b/appendonlydir/appendonly.aof.journal-${letter}`;
-    disk.put(path, disk.text(path)!.replace('second', 'broken'));
-  }
+  LOSSES[loss](group.virtualWorld.host('b').disk);
   group.each('bc', 'start');
   expect(group.takesWrite(10_000)).toBe(false);
   group.each('a', 'start');

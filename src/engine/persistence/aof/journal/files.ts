@@ -2,18 +2,18 @@
 import { dirname } from 'node:path';
 import type { Disk } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
-import { logPathPrefix } from '../manifest.js';
+import { JOURNAL_SUFFIXES, logPathPrefix } from '../manifest.js';
 
 export function segmentPaths(manifestPath: string): string[] {
-  return ['a', 'b'].map((letter) => `${logPathPrefix(manifestPath)}.journal-${letter}`);
+  return JOURNAL_SUFFIXES.map((suffix) => logPathPrefix(manifestPath) + suffix);
 }
 
 export function presentSegments(disk: Disk, manifestPath: string): string[] {
   return segmentPaths(manifestPath).filter((path) => disk.statusSync(path) !== null);
 }
 
-/** Removes them durably. */
-export function removeJournal(disk: Disk, manifestPath: string, done: (error: Error | null) => void): void {
+/** Deletes the files durably. The manifest must no longer list them. */
+export function deleteSegments(disk: Disk, manifestPath: string, done: (error: Error | null) => void): void {
   try {
     for (const path of presentSegments(disk, manifestPath)) disk.unlinkSync(path);
   } catch (error) {

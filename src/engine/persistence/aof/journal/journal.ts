@@ -6,6 +6,9 @@
  * AOF: at its start the other segment takes over, and after its end the former one may be overwritten. A segment grows to the writes
  * between two checkpoints, so an idle server needs no space. recovery/ completes the AOF after a power failure.
  *
+ * The manifest lists the segments from before their first record until the AOF has synced their last one. So a start notices a missing
+ * segment, and Redis refuses an AOF that may be incomplete.
+ *
  * The journal is an optimization: whenever it does not take a write, the AOF itself is synced.
  */
 import type { FileHandle } from '../../../../base/platform/platform.js';
@@ -13,7 +16,8 @@ import { isSystemError, systemErrorText } from '../../../../base/platform/system
 import { allocateBytes, NO_BYTES } from '../../../../base/resp/byte-ranges.js';
 import type { Server } from '../../../server/server.js';
 import type { LogDirectory } from '../log-directory.js';
-import { removeJournal, segmentPaths } from './files.js';
+import { withJournal } from '../manifest.js';
+import { presentSegments, segmentPaths } from './files.js';
 import { BLOCK_BYTES, encodeRecord, LAP_BYTES, recordBytes, type PendingWrite } from './records.js';
 
 /** A segment grows by its size, up to this. The fsync after each step is as slow as that of an append. */
@@ -33,7 +37,7 @@ interface Segment {
 export class Journal {
   /** The segment that is being written comes first. Empty while there are no files. */
   private segments: Segment[] = [];
-  /** The names of the files are durable, and no operation on them has failed. */
+  /** The durable manifest lists the files, and no operation on them has failed. */
   private isUsable = false;
   private retryAtMs = -Infinity;
   private checkpointPosition = 0;
@@ -99,7 +103,7 @@ export class Journal {
   close(done: (error: Error | null) => void): void {
     const isObsolete = this.segments.length > 0 && this.isCovered;
     this.closeFiles();
-    if (isObsolete) removeJournal(this.server.platform.disk, this.directory.manifestPath, done);
+    if (isObsolete) this.directory.removeJournal(done);
     else done(null);
   }
 
@@ -116,27 +120,41 @@ export class Journal {
   /** Makes new files, because one whose fsync has failed cannot be trusted again. */
   private prepare(): void {
     const { server, directory } = this;
-    if (server.steadyNowMs < this.retryAtMs || !this.isCovered) return;
+    if (server.steadyNowMs < this.retryAtMs || !this.isCovered || directory.isRemovingJournal) return;
+    const { disk } = server.platform;
+    const hasOldFiles = presentSegments(disk, directory.manifestPath).length > 0;
     this.closeFiles();
     this.retryAtMs = Infinity;
     const { segments } = this;
+    const then = (next: () => void) => (error: Error | null) => {
+      if (this.segments !== segments) return;
+      if (error === null) next();
+      else this.fail(error);
+    };
+    const enable = then(() => (this.isUsable = true));
+    const list = then(() =>
+      directory.update((manifest) => withJournal(manifest, directory.baseName), enable),
+    );
+    const create = then(() => this.createFiles(list));
+    if (hasOldFiles) directory.removeJournal(create);
+    else create(null);
+  }
+
+  /** @param done called when the names of the files are durable */
+  private createFiles(done: (error: Error | null) => void): void {
+    const { directory, server } = this;
     const { disk } = server.platform;
     try {
       for (const path of segmentPaths(directory.manifestPath)) {
-        if (disk.statusSync(path) !== null) disk.unlinkSync(path);
         const handle = disk.openSync(path, 'create', directory.temporaries.modeOf('increment'));
-        segments.push({ handle, sizeBytes: 0, usedBytes: 0, endPosition: 0 });
+        this.segments.push({ handle, sizeBytes: 0, usedBytes: 0, endPosition: 0 });
       }
     } catch (error) {
       return this.fail(error);
     }
     if (this.record.length === 0)
       this.record = allocateBytes(recordBytes(server.knobs.journalWriteBytes)).fill(0);
-    disk.syncDirectory(directory.path, (error) => {
-      if (this.segments !== segments) return;
-      if (error === null) this.isUsable = true;
-      else this.fail(error);
-    });
+    disk.syncDirectory(directory.path, done);
   }
 
   private closeFiles(): void {

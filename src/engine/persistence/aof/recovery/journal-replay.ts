@@ -15,6 +15,8 @@ import { readRange } from '../read-range.js';
 
 type Done = (error: Error | null) => void;
 
+const LOSS = ', so the AOF may lack the last synced writes';
+
 /**
  * How the AOF relates to its journal.
  *
@@ -28,7 +30,8 @@ export type JournalState = 'obsolete' | 'missing' | 'mismatch' | 'complete' | 's
 export class JournalReplay {
   /** The result of {@link compare}. */
   state: JournalState = 'obsolete';
-  private isCorrupt = false;
+  /** Why the journal may lack writes that the AOF lacks too, or null. Set by {@link compare}. */
+  corruption: string | null = null;
   private target: { readonly path: string; readonly journaled: JournaledBytes } | null = null;
 
   /** @param report gets a sentence for the operator */
@@ -40,7 +43,7 @@ export class JournalReplay {
 
   /** The journal must be kept, although it cannot be used any further. */
   get mayHaveOtherWrites(): boolean {
-    return this.state === 'mismatch' || this.isCorrupt;
+    return this.state === 'mismatch' || this.corruption !== null;
   }
 
   /** Up to here the increment is durable after {@link apply}. */
@@ -50,19 +53,18 @@ export class JournalReplay {
   }
 
   /** Only reads. */
-  compare({ increments, incrementSequence }: Manifest, done: Done): void {
+  compare({ increments, incrementSequence, journal }: Manifest, done: Done): void {
     const { disk, manifestPath } = this;
     let journaled: JournaledBytes | null;
     try {
       const segments = presentSegments(disk, manifestPath).map((path) => disk.readFileSync(path));
       journaled = lastJournaledBytes(segments);
-      this.isCorrupt = isCorruptJournal(segments);
+      if (segments.length < journal.length) this.corruption = `The AOF journal is missing${LOSS}`;
+      else if (isCorruptJournal(segments)) this.corruption = `The AOF journal is corrupt${LOSS}`;
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return done(error);
     }
-    if (this.isCorrupt)
-      this.report('The AOF journal is corrupt, so the AOF may lack the last synced writes.');
     if (journaled === null) return done(null);
     const { sequence } = journaled;
     if (sequence > incrementSequence) return this.noteMismatch(manifestPath, done);

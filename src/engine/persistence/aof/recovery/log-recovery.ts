@@ -5,14 +5,17 @@
 import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
 import type { Server } from '../../../server/server.js';
 import type { Loading } from '../../loading.js';
+import { hasOnlyCopy } from '../../only-copy.js';
 import { presentSegments } from '../journal/files.js';
 import type { LogDirectory } from '../log-directory.js';
-import { isEmptyManifest, ManifestError } from '../manifest.js';
+import { isEmptyManifest, ManifestError, mentionsJournal } from '../manifest.js';
 import type { FailedSync } from './failed-syncs.js';
 import { IncrementCopy } from './increment-copy.js';
 import { JournalReplay } from './journal-replay.js';
 
 type Done = (error: Error | null) => void;
+
+const FIX_ADVICE = 'To continue without them, run vedette-check-aof --fix <filename.manifest>';
 
 export class LogRecovery {
   private readonly replay: JournalReplay;
@@ -21,7 +24,7 @@ export class LogRecovery {
     private readonly server: Server,
     private readonly directory: LogDirectory,
     private readonly loading: Loading,
-    /** Called before a journal is set aside that is corrupt or does not match. It may throw the system's error. */
+    /** Called before the start continues with a journal that is missing, corrupt or does not match. It may throw the system's error. */
     private readonly onPossibleLoss: () => void,
   ) {
     const { platform, log } = server;
@@ -35,9 +38,11 @@ export class LogRecovery {
     let failures: FailedSync[];
     try {
       failures = directory.failedSyncs.list();
-      const hasJournal = presentSegments(server.platform.disk, directory.manifestPath).length > 0;
-      if (failures.length === 0 && !hasJournal) return done(null);
       directory.load();
+      const hasJournal =
+        mentionsJournal(directory.manifest) ||
+        presentSegments(server.platform.disk, directory.manifestPath).length > 0;
+      if (failures.length === 0 && !hasJournal) return done(null);
     } catch (error) {
       if (error instanceof ManifestError) return done(error.report.join('\n'));
       if (!isSystemError(error)) throw error;
@@ -45,29 +50,37 @@ export class LogRecovery {
     }
     // The journal stays with the files of a log whose manifest is missing.
     if (isEmptyManifest(directory.manifest)) return done(null);
-    const end: Done = (error) => {
+    const finish = (problem: string | null): void => {
       server.beginTurn();
       loading.end();
-      done(error && describe(error));
+      done(problem);
     };
+    const end: Done = (error) => finish(error && describe(error));
     loading.begin(0, false);
     const repair: Done = (error) => (error === null ? this.replace(failures, end) : end(error));
-    replay.compare(directory.manifest, (error) =>
+    replay.compare(directory.manifest, (error) => {
       // The load reports a missing file, and the journal stays for its return.
-      error !== null || replay.state === 'missing' ? end(error) : replay.apply(repair),
-    );
+      if (error !== null || replay.state === 'missing') return end(error);
+      const { corruption } = replay;
+      if (corruption !== null && directory.manifest.journal.length > 0 && hasOnlyCopy(server))
+        return finish(server.administration === null ? `${corruption}. ${FIX_ADVICE}` : corruption);
+      if (corruption !== null) server.log.warning(`${corruption}.`);
+      replay.apply(repair);
+    });
   }
 
   private cleanUp(done: Done): void {
     const { directory, replay } = this;
-    if (!replay.mayHaveOtherWrites) return directory.forgetCrash(done);
+    if (!replay.mayHaveOtherWrites && !directory.manifest.isJournalDiscarded)
+      return directory.forgetCrash(done);
     try {
       this.onPossibleLoss();
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return done(error);
     }
-    replay.setAside((error) => (error === null ? directory.forgetCrash(done) : done(error)));
+    const forget: Done = (error) => (error === null ? directory.forgetCrash(done) : done(error));
+    directory.unlistJournal((error) => (error === null ? replay.setAside(forget) : done(error)));
   }
 
   private replace(failures: readonly FailedSync[], done: Done): void {

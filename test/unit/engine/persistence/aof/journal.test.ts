@@ -26,7 +26,10 @@ function losePower(torn = false): void {
 /** The first writes make the journal, and the last one is durable only there. */
 function withJournaledWrite(): LoggedServer {
   const server = start();
-  for (const key of ['a', 'b', 'c']) server.call('SET', key, 'first');
+  for (const key of ['a', 'b', 'c']) {
+    server.call('SET', key, 'first');
+    world.advance(10);
+  }
   expect(server.call('SET', 'last', 'journaled')).toBe('OK');
   expect(server.disk.durableText(INCREMENT)).not.toContain('journaled');
   return server;
@@ -78,14 +81,50 @@ describe('after a power failure', () => {
     expect(server.file('journal-a.unused') + server.file('journal-b.unused')).toContain('last');
   });
 
-  it('a corrupt record before valid ones is reported, and the journal is kept', () => {
+  it('a server with the only copy does not start after a corrupt record that valid ones follow', () => {
     const server = withJournaledWrite();
     for (const key of ['later', 'latest']) server.call('SET', key, '1');
     losePower();
     for (const name of ['journal-a', 'journal-b'])
       server.disk.put(`${PREFIX}.${name}`, server.file(name).replace('journaled', 'corrupted'));
-    expect(start().logged.join('\n')).toContain('The AOF journal is corrupt');
-    expect(journalFiles()).toEqual(['appendonly.aof.journal-a.unused', 'appendonly.aof.journal-b.unused']);
+    expect(new LoggedServer(world).load()).toMatch(/^The AOF journal is corrupt.*vedette-check-aof --fix/);
+    expect(journalFiles()).toEqual(['appendonly.aof.journal-a', 'appendonly.aof.journal-b']);
+  });
+
+  it.each(['a', 'b', 'ab'])('a server with the only copy does not start without journal-%s', (letters) => {
+    const { disk } = withJournaledWrite();
+    losePower();
+    for (const letter of letters) disk.rename(`${PREFIX}.journal-${letter}`, `/server/${letter}`);
+    const refused = new LoggedServer(world);
+    expect(refused.load()).toMatch(/^The AOF journal is missing/);
+    refused.process.kill();
+    for (const letter of letters) disk.rename(`/server/${letter}`, `${PREFIX}.journal-${letter}`);
+    expect(start().call('GET', 'last')).toBe('journaled');
+  });
+
+  it('the manifest lists the journal, also after a rewrite, until a start has completed the AOF', () => {
+    const server = withJournaledWrite();
+    server.rewrite();
+    losePower();
+    expect(server.manifest).toContain('file appendonly.aof.journal-b seq 2 type j');
+    expect(start().manifest).not.toContain('journal');
+  });
+
+  it.each([
+    ['its creation', [['SET', 'x', '1']]],
+    ['its removal', [['CONFIG', 'SET', 'appendonly', 'no']]],
+    ['its removal and the next creation', [['DEBUG', 'LOADAOF'], ...Array(3).fill(['SET', 'x', '1'])]],
+  ])('the journal never seems to be missing, at any moment of %s', (title, commands) => {
+    for (let afterMs = 0; afterMs < 40; afterMs++) {
+      world = new VirtualWorld({ seed: afterMs });
+      const server = title === 'its creation' ? start() : withJournaledWrite();
+      server.call('SET', 'last', 'journaled');
+      server.disk.latency = server.disk.syncLatency = 1;
+      for (const command of commands) server.client.send(...command);
+      world.advance(afterMs);
+      losePower(true);
+      expect(start().call('GET', 'last'), `after ${afterMs} ms`).toBe('journaled');
+    }
   });
 
   it('an edit of the journaled part is not overwritten', () => {
@@ -179,6 +218,7 @@ describe('a running server', () => {
     world.runUntil(() => hasExited, 1000);
     losePower();
     expect(journalFiles()).toEqual([]);
+    expect(disk.text(`${PREFIX}.manifest`)).not.toContain('journal');
     expect(disk.text(INCREMENT)).toContain('journaled');
   });
 });
