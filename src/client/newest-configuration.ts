@@ -8,6 +8,7 @@
  * that names another master needs evidence of a new set-up, or it must last.
  */
 import type { Timer, Timers } from '../base/platform/platform.js';
+import { majorityOf } from '../failover/vote-count.js';
 import { formatAddress, sameAddress } from './address.js';
 import type { SentinelAnswer } from './sentinel-query.js';
 
@@ -145,6 +146,7 @@ function isMajority(
   const count = reports.length;
   if (count === 1 && (listedCount > 1 || newest.groupIds.length > 1)) return false;
   return (
-    2 * count > 1 + newest.others.length && reports.every(({ answer }) => 2 * count > answer.groupIds.length)
+    count >= majorityOf(1 + newest.others.length) &&
+    reports.every(({ answer }) => count >= majorityOf(answer.groupIds.length))
   );
 }

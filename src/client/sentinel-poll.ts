@@ -5,6 +5,7 @@
  * Anybody may listen at a peer's address, so the answer of a discovered sentinel is admitted only if it has the id that was reported
  * for it, and names a confirmed server (confirmed-servers.ts).
  */
+import { majorityOf } from '../failover/vote-count.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ConfirmedServers } from './confirmed-servers.js';
 import type { Refusal } from './discovery.js';
@@ -81,9 +82,9 @@ export class SentinelPoll {
     const { reports } = this;
     const count = new Set(reports.map(({ answer }) => answer.id)).size;
     return (
-      2 * count > this.asked.filter(({ sentinel }) => sentinel.isConfigured).length &&
+      count >= majorityOf(this.asked.filter(({ sentinel }) => sentinel.isConfigured).length) &&
       this.owingReplicas.size === 0 &&
-      reports.every(({ answer }) => 2 * count > answer.groupIds.length)
+      reports.every(({ answer }) => count >= majorityOf(answer.groupIds.length))
     );
   }
 
@@ -119,7 +120,7 @@ export class SentinelPoll {
     const answered = this.asked.filter(({ answer }) => answer !== null);
     for (const { answer } of reportsOf(answered)) {
       const agreeing = answered.filter((other) => sameAddress(other.answer!.master, answer.master));
-      if (2 * agreeing.length <= answered.length) continue;
+      if (agreeing.length < majorityOf(answered.length)) continue;
       this.context.confirmed?.add(answer.master);
       for (const each of agreeing) this.admit(each);
       return;

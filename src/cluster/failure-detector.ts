@@ -9,13 +9,13 @@ import { Agreement, FailureReports } from '../failover/agreement.js';
 import type { Randomness } from '../base/platform/platform.js';
 import { isConnectionRefused } from '../base/platform/system-errors.js';
 import type { MasterSilence } from '../replication/group/master-silence.js';
+import { majorityOf } from '../failover/vote-count.js';
 import type { Bus } from './bus/bus.js';
 import type { DeadMasters } from './dead-masters.js';
 import { describeNode, peerAndMaster, peerReference, type FailoverEventPublisher } from './events.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeSuspicions } from './node-suspicions.js';
-import { majorityOf } from './rules/serving-state.js';
 import type { KnownNode } from './view/node.js';
 
 /** At this interval one node gets an extra PING: of a few random ones, the one with the oldest PONG. */

@@ -12,11 +12,12 @@
  * @param known all sentinels that this one knows, and itself
  * @param reachable those of them that answer, and itself
  */
+import { majorityOf } from './vote-count.js';
 export function countLeftOver(known: number, reachable: number, quorum: number): number {
   const running = 2 * quorum - 1;
   // The quorum is no majority of those that run, so it limits nothing.
   if (reachable > running) return 0;
   // This sentinel may be the one that is cut off.
-  if (2 * reachable <= known) return 0;
+  if (reachable < majorityOf(known)) return 0;
   return Math.max(0, known - running);
 }

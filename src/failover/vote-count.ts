@@ -19,9 +19,14 @@ export interface Count {
   readonly rival: NodeId | null;
 }
 
+/** The smallest number that is more than half of `count`. */
+export function majorityOf(count: number): number {
+  return Math.floor(count / 2) + 1;
+}
+
 /** A leader needs the majority of all known voters, dead ones included, and at least the quorum. */
 export function votesNeeded(electorate: number, quorum: number): number {
-  return Math.max(Math.floor(electorate / 2) + 1, quorum);
+  return Math.max(majorityOf(electorate), quorum);
 }
 
 /** Counts for candidate `self`; `ballots` has one entry per voter, this one included. */

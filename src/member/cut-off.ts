@@ -1,10 +1,10 @@
 /** `--refuse-when-cut-off`: a member that cannot serve its clients sends them away, so that they try another address. */
 import type { Logger } from '../base/log/logger.js';
 import type { Proxy } from '../proxy/proxy.js';
+import { majorityOf } from '../failover/vote-count.js';
 import type { GroupView } from './decisions/group-view.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { ServeError } from './model/errors.js';
-import { majorityOf } from './model/member-list.js';
 import { failuresTo } from './components/proxy.js';
 import type { Deadlines } from './model/schedule.js';
 import type { Peers } from './peers/peers.js';

@@ -6,6 +6,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { fieldsOf } from '../../client/reply.js';
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import {
   linesWith,
   resumedConfiguration,
@@ -276,7 +277,7 @@ export class SentinelTopology extends Topology {
             ...place,
             masterName: this.masterName,
             master: { host: this.host, port: ports.master },
-            quorum: options.quorum ?? Math.floor(ports.sentinels.length / 2) + 1,
+            quorum: options.quorum ?? majorityOf(ports.sentinels.length),
             downAfterMs: downAfterMs ?? DEFAULTS.downAfterMs,
             failoverTimeoutMs: options.failoverTimeoutMs ?? DEFAULT_FAILOVER_TIMEOUT_MS,
             parallelSyncs: options.parallelSyncs ?? DEFAULTS.parallelSyncs,

@@ -1,6 +1,7 @@
 /**
  * `cluster_state` as this node sees it, by the rules of Redis 7.2. The caller provides the time and the timer.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 
@@ -75,11 +76,6 @@ export class ServingState {
     view.isServing = true;
     return null;
   }
-}
-
-/** The majority of the masters with slots. `size` includes failed ones. */
-export function majorityOf(size: number): number {
-  return Math.floor(size / 2) + 1;
 }
 
 /** Whether so many masters are silent that no replica can get a majority. */

@@ -5,10 +5,11 @@
  * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import type { ShardId } from '../model/layout.js';
-import { majorityOf, serverName, type MemberName } from '../model/member-list.js';
+import { serverName, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
 
 /** Asks whether a member's server is the master at this moment. */

@@ -6,9 +6,10 @@
  * it is written into the file of a running member, or when most members have it.
  */
 import type { Platform } from '../../base/platform/platform.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { AccessSettings } from '../model/settings.js';

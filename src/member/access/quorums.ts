@@ -3,9 +3,10 @@
  *
  * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { LocalView } from '../decisions/local-view.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Report, ServerReport } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];

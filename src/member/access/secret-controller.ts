@@ -1,6 +1,7 @@
 /** Changes the secret of the members (keyring.ts): when one has left, when a password is retired, and at the operator's order. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import { mayHaveVote } from '../decisions/departure.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
@@ -8,7 +9,7 @@ import { ConditionTimer } from '../model/condition-timer.js';
 import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { hostsIn } from '../model/layout.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import { protocolOf } from '../model/report.js';
 import type { Deadlines } from '../model/schedule.js';
 import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';

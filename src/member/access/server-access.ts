@@ -2,11 +2,11 @@
 import type { Platform } from '../../base/platform/platform.js';
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { ShardId } from '../model/layout.js';
-import { majorityOf } from '../model/member-list.js';
 import type { AccessReport, ServerReport } from '../model/report.js';
 import type { Schedule } from '../model/schedule.js';
 import type { Peers } from '../peers/peers.js';

@@ -10,12 +10,12 @@ import {
   labelAfterRestore,
   shortId,
 } from '../../replication/dataset/identity.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { isCleared, presentSigns, sidecarNotes, withheldNotes } from '../decisions/empty-start.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
 import { mergedIdentity, withReplaced, type GroupIdentity } from '../model/dataset.js';
-import { majorityOf } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { hasReached, type Schedule } from '../model/schedule.js';
 import { SIDECAR_EXPIRY_MS } from '../times.js';

@@ -4,10 +4,11 @@
  * A copy of a folder has the group's secret and addresses, so its parts would serve the original group. The parts therefore start
  * only when the member has asked at the places where its original would be.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/layout.js';
-import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import { describeList, type MemberList, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import { hasData, serverIn, type Group, type Report, type Trouble } from '../model/report.js';
 import type { ShardView } from './shard-view.js';

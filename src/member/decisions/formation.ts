@@ -5,10 +5,11 @@
  * report the same roster. A member that has heard a run never gets an older report of that member. So an answer from before a
  * restart or the loss of a disk cannot help to found a second group.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import type { Contacts } from '../model/contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/layout.js';
-import { dataMembers, describeList, isSharded, majorityOf, type MemberName } from '../model/member-list.js';
+import { dataMembers, describeList, isSharded, type MemberName } from '../model/member-list.js';
 import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
 import { hasData, type Group, type Report } from '../model/report.js';
 

@@ -4,7 +4,8 @@
  * While the mode is on, the record has the number of acknowledgements, and `min-replicas-to-acknowledge` only follows it.
  */
 import type { GroupRecord } from '../../failover/durable/group-record.js';
-import { dataMembers, majorityOf, votingWitness, type MemberList } from '../model/member-list.js';
+import { majorityOf } from '../../failover/vote-count.js';
+import { dataMembers, votingWitness, type MemberList } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Group, GroupSize, ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';

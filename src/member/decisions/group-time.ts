@@ -1,6 +1,6 @@
 /** The time of a group or shard: that on which a majority of its clocks agrees. All offsets are relative to this machine's clock. Pure. */
 import { CLOCK_TOLERANCE_MS } from '../../engine/server/dataset-clock.js';
-import { majorityOf } from '../model/member-list.js';
+import { majorityOf } from '../../failover/vote-count.js';
 
 /**
  * The correction that this member's server should have; null if it has none, and too few clocks are known.

@@ -1,8 +1,9 @@
 /** The group view: the members, the shards and their health, as a pure function of the members' latest reports. All other decisions read it. */
 import { invariant } from '../../failover/durable/invariant.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { Contact, Contacts } from '../model/contact.js';
 import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/layout.js';
-import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import { describeList, type MemberList, type MemberName } from '../model/member-list.js';
 import { serverIn, type Group, type Report, type ServerReport } from '../model/report.js';
 import { announcementsIn, newestOf } from './announcement.js';
 import { ShardView } from './shard-view.js';

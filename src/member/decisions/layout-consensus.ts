@@ -2,8 +2,9 @@
  * The agreement on the next version of a sharded layout: single-decree Paxos, in which a member's stored vote is also its message.
  * With "the greatest version wins", one of two concurrent changes could drop a shard that has received slots. Pure.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import { hostsIn, type Ballot, type LayoutVote, type ShardedLayout } from '../model/layout.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 
 export type ConsensusStep =

@@ -3,7 +3,8 @@
  *
  * A bad link has two ends. A member is to blame only if its links to a majority are bad, so one broken member cannot accuse another.
  */
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import { majorityOf } from '../../failover/vote-count.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { LinkReport, ServerReport } from '../model/report.js';
 import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../times.js';

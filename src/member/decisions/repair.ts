@@ -1,5 +1,6 @@
 /** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import { majorityOf } from '../../failover/vote-count.js';
+import type { MemberName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';

@@ -4,8 +4,9 @@
  * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
  * and the last kept one together. So with `--stop-wait` the members take turns themselves.
  */
+import { majorityOf } from '../../failover/vote-count.js';
 import { hostsOf } from '../model/layout.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import { serverIn, type Report } from '../model/report.js';
 import { HEARTBEAT_MS, REMOVED_STOP_DELAY_MS, ROLLOUT_GAP_MS, UNREADY_STOP_DELAY_MS } from '../times.js';
 import { GroupView } from './group-view.js';

@@ -1,10 +1,10 @@
 /** Keeps the dataset clock of this member's server at the time of the majority (decisions/group-time.ts). */
 import { MEMBER_COMMAND, type ClockCorrection } from '../../instance/administration/protocol.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { PartContext, ServerProcess } from '../components/server-process.js';
 import { decideCorrection } from '../decisions/group-time.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { majorityOf } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Peers } from '../peers/peers.js';
 import { CLOCK_CONFIRMATION_MS, CLOCK_DISPUTE_MS, CLOCK_DISPUTE_WAIT_MS } from '../times.js';

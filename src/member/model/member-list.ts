@@ -232,7 +232,3 @@ export function describeList(list: MemberList): string {
   const mode = isSharded(list) ? ' --shards N' : list.isCluster ? ' --cluster' : '';
   return `--members ${dataMembers(list).sort().join(',')}${witnesses.join('')}${mode}`;
 }
-
-export function majorityOf(count: number): number {
-  return Math.floor(count / 2) + 1;
-}

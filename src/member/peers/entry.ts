@@ -1,7 +1,8 @@
 /** Decides what the sender of a request may get from a member. Pure. */
 import { impliedVersion, versionRefusal } from '../../failover/protocol-version.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
-import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { PeerRequest } from './protocol.js';
 

@@ -2,6 +2,7 @@
 import { infoFields } from '../../client/info.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import {
   announcementAbove,
   announcementsIn,
@@ -16,7 +17,7 @@ import {
   savedAnnouncement,
   savedExternalReplicas,
 } from '../directory/saved-configuration.js';
-import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Announcement, KnownReplica } from '../model/report.js';
 import { MASTER_NAME } from '../components/configuration.js';
 import { askLeads } from '../components/lead-proof.js';

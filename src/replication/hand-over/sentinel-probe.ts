@@ -5,6 +5,7 @@
 import type { Timer } from '../../base/platform/platform.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import { isSentinel } from '../group/acknowledgement-gate.js';
 import { announceChange } from './announcement.js';
 import { ANSWER_MS } from './successors.js';
@@ -51,7 +52,7 @@ export class SentinelProbe {
     const active = this.connected.filter(({ client, commands }) => client.totalCommands > commands);
     const asking = active.filter(({ client, infoRequests }) => client.infoRequests > infoRequests);
     // A stock sentinel asks every ten seconds, so a single one may have done that by chance.
-    if (2 * asking.length > this.connected.length) this.kind ??= 'own';
+    if (asking.length >= majorityOf(this.connected.length)) this.kind ??= 'own';
     else if (this.wasActive && 2 * asking.length < active.length) this.kind ??= 'stock';
     this.wasActive = active.length > 0;
   }

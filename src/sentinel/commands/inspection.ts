@@ -4,6 +4,7 @@ import { writeHistory } from '../../engine/commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import type { Client } from '../../engine/server/clients/client.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
 import { trialsFor } from '../failover/rehearsal.js';
 import { announcedHost } from '../instances/address.js';
@@ -102,7 +103,7 @@ export function writeQuorumCheck(
   outlook: DurableOutlook | null,
   saveProblem: string | null = null,
 ): void {
-  const majority = Math.floor(known / 2) + 1;
+  const majority = majorityOf(known);
   const problems: string[] = [];
   if (saveProblem !== null) {
     problems.push(

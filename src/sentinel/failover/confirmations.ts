@@ -7,6 +7,7 @@
  */
 import type { Reply } from '../../client/reply.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
+import { majorityOf } from '../../failover/vote-count.js';
 import { NOTHING } from '../configuration/persistent-state.js';
 import { isAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
@@ -75,7 +76,7 @@ function isReturnedMaster({
 
 function isConfirmed({ opinions }: Round, { peers }: MonitoredMaster): boolean {
   const agreeing = 1 + opinions.filter((opinion) => opinion === 'same').length;
-  return 2 * agreeing > 1 + peers.size && !opinions.includes('newer');
+  return agreeing >= majorityOf(1 + peers.size) && !opinions.includes('newer');
 }
 
 function opinionOf(reply: Reply, master: MonitoredMaster): Opinion {

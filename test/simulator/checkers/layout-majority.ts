@@ -4,7 +4,8 @@
  */
 import { acceptorsOf } from '../../../src/member/decisions/layout-consensus.js';
 import { shardedLayoutOf, type ShardedLayout } from '../../../src/member/model/layout.js';
-import { majorityOf, shortName } from '../../../src/member/model/member-list.js';
+import { shortName } from '../../../src/member/model/member-list.js';
+import { majorityOf } from '../../../src/failover/vote-count.js';
 import type { Command } from '../commands/command-line.js';
 import type { Scene } from '../run/scene.js';
 import { storedStates } from '../serve/member-states.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { applyDemotion } from '../../../src/cluster/rules/demotion.js';
 import { chooseGossip } from '../../../src/cluster/rules/gossip-selection.js';
 import { chooseMigration } from '../../../src/cluster/rules/migration-choice.js';
-import { majorityOf, ServingState } from '../../../src/cluster/rules/serving-state.js';
+import { ServingState } from '../../../src/cluster/rules/serving-state.js';
 import {
   applyClaims,
   betterOwner,
@@ -19,6 +19,7 @@ import type { CandidateFacts } from '../../../src/failover/candidacy.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
 import { toNodeId } from '../../../src/failover/identity.js';
 import { StandardCandidacy } from '../../../src/failover/standard-candidacy.js';
+import { majorityOf } from '../../../src/failover/vote-count.js';
 
 function node(name: string, epoch = 0): KnownNode {
   const id = toNodeId(name.padEnd(40, '0'));

@@ -2,6 +2,7 @@
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import { slotRanges } from '../cluster/cluster-formation.js';
 import { clusterInfo, clusterProblem, memberOf, viewOf } from '../cluster/cluster-readiness.js';
 import type { ClusterTopology } from '../cluster/cluster-topology.js';
@@ -107,7 +108,7 @@ export class NodeRoles implements Roles {
   private async brokenForMost(): Promise<string | null> {
     const states = await Promise.all(this.running.map((node) => clusterInfo(node, 'cluster_state')));
     const working = states.filter((state) => state === 'ok').length;
-    return working > states.length / 2
+    return working >= majorityOf(states.length)
       ? null
       : `${working} of ${states.length} nodes report a working cluster`;
   }

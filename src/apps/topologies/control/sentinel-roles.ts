@@ -1,6 +1,7 @@
 /** The roles in a topology with sentinels. The master is the server that most running sentinels name. */
 import { fieldsOf, type Reply } from '../../../client/reply.js';
 import { maxOf } from '../../../base/platform/arrays.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import { acknowledgingProblem, membershipProblem } from '../durability.js';
 import { LabError } from '../errors.js';
 import type { Member } from '../member.js';
@@ -127,7 +128,7 @@ export class SentinelRoles implements Roles {
         return { master, epoch };
       }),
     ).catch(() => []);
-    const needed = Math.floor(sentinels.length / 2) + 1;
+    const needed = majorityOf(sentinels.length);
     for (const { master } of votes) {
       const agreeing = votes.filter((vote) => vote.master === master);
       if (master === undefined || agreeing.length < needed) continue;

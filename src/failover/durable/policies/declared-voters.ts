@@ -13,6 +13,7 @@
  * An applicant has no say in the list. Rule 5 needs a wish that is no shorter than the list and names only voters. Under rule 3 the
  * listed members must also respond, unless the dropped one is away; the record keeps its id, so that it does not apply again.
  */
+import { majorityOf } from '../../vote-count.js';
 import type { Declaration, NameList } from '../declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
 import type { MembershipFacts, Voters } from '../membership-change.js';
@@ -147,7 +148,7 @@ function agreedWish(
     listed.filter(({ name }) => hasName(supporters(wish), name)).length;
   return (
     wishes.find((wish) => hasAll(wish, supporters(wish))) ??
-    wishes.find((wish) => countVotes(wish) > listed.length / 2)
+    wishes.find((wish) => countVotes(wish) >= majorityOf(listed.length))
   );
 }
 

@@ -7,6 +7,7 @@ import {
 } from '../../../failover/replica-ranking.js';
 import { counted } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/reply-text.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import {
   fileCheck,
   fileProblem,
@@ -16,7 +17,7 @@ import {
   type Doubt,
   type Election,
 } from './election.js';
-import { isVedette, majorityOf, numberSetting, type Candidate, type Group, type Peer } from './topology.js';
+import { isVedette, numberSetting, type Candidate, type Group, type Peer } from './topology.js';
 
 export const CLUSTER_DEFAULTS = { nodeTimeoutMs: 15_000, validityFactor: 10, pingSeconds: 10 };
 

@@ -4,6 +4,7 @@ import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import {
   isResponding,
   type Answer,
@@ -19,7 +20,6 @@ import {
   commonest,
   compareAddresses,
   isVedette,
-  majorityOf,
   nameAt,
   numberSetting,
   settingOf,

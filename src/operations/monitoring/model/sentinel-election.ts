@@ -3,6 +3,7 @@ import { PASSED, type CheckResult } from '../../../failover/checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import type { SentinelView } from '../reading/reading.js';
 import {
   fileCheck,
@@ -15,7 +16,7 @@ import {
 } from './election.js';
 import { holdAt } from './guards.js';
 import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
-import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
+import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, hasFailedDisk, refusesPing } from './writes.js';
 
 /** Vedette's sentinels send the order alone if a server refuses the rest of the transaction. */

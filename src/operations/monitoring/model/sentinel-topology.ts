@@ -1,6 +1,7 @@
 /** Puts the views of all sentinels and the answers of their servers together. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import { isResponding, type Answer, type Readings, type SentinelView } from '../reading/reading.js';
 import { hasLostData, holdAt, holdersAt } from './guards.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
@@ -19,7 +20,6 @@ import {
   commonest,
   compareAddresses,
   isVedette,
-  majorityOf,
   type Candidate,
   type Group,
   type Peer,

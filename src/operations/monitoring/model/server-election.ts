@@ -1,8 +1,9 @@
 /** Predicts the election among durable servers that need no sentinel. While they have no master, it repeats their own refusals. Pure. */
 import { rankReplicas, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { numberIn } from '../../../client/reply-text.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import { fileProblem, missingConsent, refusedIn, type Election } from './election.js';
-import { majorityOf, nameIn, type Candidate, type Group, type Peer } from './topology.js';
+import { nameIn, type Candidate, type Group, type Peer } from './topology.js';
 
 export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election {
   const { master, replicas, voters, witnesses = [], limits } = group;

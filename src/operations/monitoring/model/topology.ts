@@ -128,10 +128,6 @@ export function machineOf({ address }: Pick<Peer, 'address'>): string {
   return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;
 }
 
-export function majorityOf(count: number): number {
-  return Math.floor(count / 2) + 1;
-}
-
 /** The value that most items have. Of equally frequent ones the first. */
 export function commonest<Value>(values: readonly Value[]): Value | undefined {
   const counts = new Map<Value, number>();

@@ -13,6 +13,7 @@ import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js'
 import { isError } from '../../../base/platform/is-error.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { majorityOf } from '../../../failover/vote-count.js';
 import type { ProxyContext } from '../../context.js';
 import { DORMANT_POLL_MS, RESTING_POLL_MS } from '../../servers/watched-server.js';
 import type { Holdings } from './holdings.js';
@@ -135,7 +136,7 @@ export class ShardMap {
         this.nodes.get(id)?.view.flags.has('fail') === false &&
         !(lacksMajority && this.suspectedIds.includes(id)),
     );
-    return 2 * living.length > members.size + 1;
+    return living.length >= majorityOf(members.size + 1);
   }
 
   start(): void {

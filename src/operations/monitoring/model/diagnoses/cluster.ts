@@ -1,5 +1,6 @@
 /** Diagnoses of the cluster bus and of `nodes.conf`. */
 import { enumerated } from '../../../../base/text/format.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import { advice } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { busLink } from '../facts/links.js';
@@ -12,7 +13,7 @@ import {
   type Rule,
   type Scene,
 } from '../findings/rule.js';
-import { hasAddress, majorityOf, numberSetting, settingOf, type Server } from '../topology.js';
+import { hasAddress, numberSetting, settingOf, type Server } from '../topology.js';
 import { keyCount } from '../writes.js';
 
 export const CLUSTER_DIAGNOSES: readonly Rule[] = [blockedBuses, copiedNodeFiles, lostNodeFiles, loneNodes];

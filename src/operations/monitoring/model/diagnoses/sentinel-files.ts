@@ -2,6 +2,7 @@
 import { leadsToOwnMachine } from '../../../../base/platform/numeric-address.js';
 import { counted, enumerated } from '../../../../base/text/format.js';
 import { addressIn, numberIn, partsOf } from '../../../../client/reply-text.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import { advice, line } from '../advice/step.js';
 import { answers, fact, isMaster } from '../facts/fact.js';
 import {
@@ -14,7 +15,7 @@ import {
   type Scene,
 } from '../findings/rule.js';
 import { flagsOf, isLocalReplica, viewOf } from '../sentinel-views.js';
-import { compareAddresses, majorityOf, type Server } from '../topology.js';
+import { compareAddresses, type Server } from '../topology.js';
 import { effectsOfSentinels, sentinelGroups, watchersOf, type JudgedGroup } from './watchers.js';
 
 export const SENTINEL_FILE_DIAGNOSES: readonly Rule[] = [

@@ -2,13 +2,14 @@
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { counted, enumerated } from '../../../../base/text/format.js';
 import { numberIn, partsOf } from '../../../../client/reply-text.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, inWords, type Step } from '../advice/step.js';
 import { mayMissOthers } from '../diagnoses/sentinel-files.js';
 import { whyNodeIsAbsent } from '../cluster-election.js';
 import { whyNoVote } from '../sentinel-election.js';
 import { viewOf } from '../sentinel-views.js';
-import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
+import { machineOf, type Group, type Peer } from '../topology.js';
 import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];

@@ -2,6 +2,7 @@
 import { formatAddress } from '../../../../client/address.js';
 import { shardName } from '../../../../member/model/layout.js';
 import { addressOf } from '../../../../member/model/member-list.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import { clusterTopology } from '../cluster-topology.js';
 import { candidateOf } from '../replica-facts.js';
 import { FAILOVER_MS, roleDisagreement, sentinelTopology, serverOf } from '../sentinel-topology.js';
@@ -9,7 +10,6 @@ import {
   commonest,
   compareAddresses,
   hasAddress,
-  majorityOf,
   numberSetting,
   type Group,
   type Peer,

@@ -1,7 +1,8 @@
 /** Predicts the loss of a zone for the shards of a group. Pure. */
 import { shardName } from '../../../../member/model/layout.js';
-import { majorityOf, type MemberName } from '../../../../member/model/member-list.js';
+import type { MemberName } from '../../../../member/model/member-list.js';
 import type { ShardView } from '../../../../member/decisions/shard-view.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import { shown } from './command-words.js';
 import type { ReportedGroup } from './reported-group.js';
 

@@ -1,13 +1,9 @@
 /** The finding about members whose lists differ. */
 import { hostsIn } from '../../../../../member/model/layout.js';
-import {
-  describeList,
-  majorityOf,
-  type MemberList,
-  type MemberName,
-} from '../../../../../member/model/member-list.js';
+import { describeList, type MemberList, type MemberName } from '../../../../../member/model/member-list.js';
 import { hasData, type Report } from '../../../../../member/model/report.js';
 import { enumerated } from '../../../../../base/text/format.js';
+import { majorityOf } from '../../../../../failover/vote-count.js';
 import { advice, processStep } from '../../advice/step.js';
 import { shown } from '../command-words.js';
 import type { ReportedGroup } from '../reported-group.js';
