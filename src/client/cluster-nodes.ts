@@ -99,6 +99,15 @@ export function rangesOf({ slots }: Pick<NodeView, 'slots'>): SlotRange[] {
   });
 }
 
+/** `a-b`, or `a` for a single slot. */
+export function rangeText({ first, last }: SlotRange): string {
+  return first === last ? String(first) : `${first}-${last}`;
+}
+
+export function slotCountIn(view: Pick<NodeView, 'slots'>): number {
+  return rangesOf(view).reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}
+
 function openSlots(words: readonly string[], direction: '<' | '>'): Map<number, string> {
   const slots = new Map<number, string>();
   for (const word of words) {

@@ -7,7 +7,7 @@
  */
 import { SLOT_COUNT } from '../base/resp/key-slot.js';
 import type { HostAndPort } from './address.js';
-import { rangesOf, type NodeView, type SlotRange } from './cluster-nodes.js';
+import { rangesOf, rangeText, type NodeView, type SlotRange } from './cluster-nodes.js';
 
 /** A master and its slots, as announced by the nodes. */
 export interface SlotOwner {
@@ -97,5 +97,5 @@ export class SlotMap {
 
 /** Formats slots as CLUSTER NODES does: `0-5460 7000`. */
 export function slotsText(slots: readonly SlotRange[]): string {
-  return slots.map(({ first, last }) => (first === last ? String(first) : `${first}-${last}`)).join(' ');
+  return slots.map(rangeText).join(' ');
 }

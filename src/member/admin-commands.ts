@@ -1,6 +1,7 @@
 /** Executes the admin commands that arrive at a member's peer port, from `vedette group` or from another member. */
 import type { Logger } from '../base/log/logger.js';
 import { count, parseJson } from '../base/platform/json-shapes.js';
+import { parseSlots } from '../cluster/view/slot-ranges.js';
 import type { Administrator } from './access/administrator.js';
 import type { Ledger } from './access/ledger.js';
 import { listChanges } from './access/listing.js';
@@ -18,7 +19,6 @@ import { decideChange, decideEmptying, decideFinish } from './decisions/layout-r
 import { layoutRequestShape, shardIdShape } from './model/layout.js';
 import { serverName } from './model/member-list.js';
 import { sentenceOf, type Report } from './model/report.js';
-import { parseSlots } from './model/slot-ranges.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';

@@ -4,11 +4,11 @@
  * Reference: the CLUSTER commands of Redis 7.2.
  */
 import { pushAll } from '../../base/platform/arrays.js';
+import { rangeText } from '../../client/cluster-nodes.js';
 import type { ClusterView } from './cluster-view.js';
 import { flagWords } from './node-flags.js';
 import type { KnownNode } from './node.js';
 import { clientPort } from './ports.js';
-import { rangeText } from './slots.js';
 
 /**
  * The line without its line feed.

@@ -1,8 +1,8 @@
-/** Ranges of slots as text: `0-9 20-20`, as CLUSTER GETSLOTMIGRATIONS shows them. */
-import { parseInteger } from '../../engine/commands/arguments.js';
-import { isSlot, SlotSet, type Slot } from './slots.js';
+/** Sets of slots as text. Pure. */
+import { rangesOf, rangeText } from '../../client/cluster-nodes.js';
+import { isSlot, SlotSet } from './slots.js';
 
-/** Every range has both ends, also one of a single slot. */
+/** `0-9 20-20`, as CLUSTER GETSLOTMIGRATIONS shows them: every range has both ends. */
 export function formatRanges(slots: SlotSet): string {
   return slots
     .ranges()
@@ -10,14 +10,20 @@ export function formatRanges(slots: SlotSet): string {
     .join(' ');
 }
 
-/** Null if the text is not a list of ranges. */
+/** The reverse of {@link formatRanges}. Null if the text is not a list of ranges. */
 export function parseRanges(text: string): SlotSet | null {
-  const slots = new SlotSet();
-  for (const range of text.split(' ')) {
-    const [, first = '', last = ''] = /^([0-9]{1,5})-([0-9]{1,5})$/.exec(range) ?? [];
-    const [from, to] = [parseInteger(first), parseInteger(last)];
-    if (!isSlot(from) || !isSlot(to) || from > to) return null;
-    for (let slot: number = from; slot <= to; slot++) slots.add(slot as Slot);
-  }
-  return slots;
+  const slots = text.split(' ');
+  if (!slots.every((range) => /^(0|[1-9]\d*)-(0|[1-9]\d*)$/.test(range))) return null;
+  const ranges = rangesOf({ slots });
+  return ranges.every(({ first, last }) => first <= last && isSlot(last)) ? SlotSet.ofRanges(ranges) : null;
+}
+
+/** `0-9,20`, as in reports and messages. */
+export function formatSlots(slots: SlotSet): string {
+  return slots.ranges().map(rangeText).join();
+}
+
+/** The reverse of {@link formatSlots}. Ignores what is no slot. */
+export function parseSlots(text: string): SlotSet {
+  return SlotSet.ofRanges(rangesOf({ slots: text.match(/\d+(-\d+)?/g) ?? [] }));
 }

@@ -1,5 +1,5 @@
 /**
- * Hash slots: their numbers, sets of them in the bitmap format of the bus, and ranges as text.
+ * Hash slots: their numbers, and sets of them in the bitmap format of the bus.
  *
  * Reference: the bus of Redis Cluster 7.2.
  */
@@ -17,7 +17,7 @@ export function isSlot(value: number): value is Slot {
   return Number.isInteger(value) && value >= 0 && value < SLOT_COUNT;
 }
 
-export function hasSlot(bitmap: Uint8Array, slot: Slot): boolean {
+export function hasSlot(bitmap: Uint8Array, slot: number): boolean {
   return (bitmap[slot >> 3] & (1 << (slot & 7))) !== 0;
 }
 
@@ -51,9 +51,17 @@ export class SlotSet {
     this.combine(this, 'and');
   }
 
-  static of(slots: Iterable<Slot>): SlotSet {
+  static of(slots: Iterable<number>): SlotSet {
     const set = new SlotSet();
     for (const slot of slots) set.add(slot);
+    return set;
+  }
+
+  /** Ignores the numbers above the last slot. */
+  static ofRanges(ranges: readonly { readonly first: number; readonly last: number }[]): SlotSet {
+    const set = new SlotSet();
+    for (const { first, last } of ranges)
+      for (let slot = first; slot <= last && slot < SLOT_COUNT; slot++) set.add(slot);
     return set;
   }
 
@@ -65,20 +73,20 @@ export class SlotSet {
     return this.count;
   }
 
-  has(slot: Slot): boolean {
+  has(slot: number): boolean {
     return hasSlot(this.bitmap, slot);
   }
 
-  /** Returns false if the set had the slot already. */
-  add(slot: Slot): boolean {
-    if (this.has(slot)) return false;
+  /** Returns false if the set had the slot already, or the number is no slot, which a server of an unknown version might report. */
+  add(slot: number): boolean {
+    if (!isSlot(slot) || this.has(slot)) return false;
     this.bitmap[slot >> 3] |= 1 << (slot & 7);
     this.count++;
     return true;
   }
 
   /** Returns false if the set did not have the slot. */
-  delete(slot: Slot): boolean {
+  delete(slot: number): boolean {
     if (!this.has(slot)) return false;
     this.bitmap[slot >> 3] &= ~(1 << (slot & 7));
     this.count--;
@@ -172,14 +180,9 @@ export class SlotSet {
     let slot = start;
     while (slot < SLOT_COUNT) {
       if (words[slot >> 5] === skipped) slot = (slot | (WORD_BITS - 1)) + 1;
-      else if (this.has(slot as Slot) === isMember) break;
+      else if (this.has(slot) === isMember) break;
       else slot++;
     }
     return slot;
   }
-}
-
-/** `a-b`, or `a` for a single slot. */
-export function rangeText({ first, last }: SlotRange): string {
-  return first === last ? String(first) : `${first}-${last}`;
 }

@@ -2,7 +2,7 @@
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { slowLogNewsShape, type SlowLogNews } from '../../instance/administration/slow-log-feed.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
-import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { parseClusterNodes, rangesOf, slotCountIn, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Reply } from '../../client/reply.js';
 import { parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
@@ -167,7 +167,7 @@ function nodeStateOf(
   isInSync: boolean,
   info: InfoFields,
 ): ServerView['node'] {
-  const [id, slots] = [myself.id, slotCount(myself)];
+  const [id, slots] = [myself.id, slotCountIn(myself)];
   if (myself.masterId === null) return { id, slots, ranges: rangesTextOf(myself) };
   if (isInSync) return { id, slots };
   const assignedRanges = master === undefined ? '' : rangesTextOf(master);
@@ -199,10 +199,6 @@ export function usedBytesIn({ info, shared }: OwnServer, minLimitBytes: number):
 
 export function keyCountIn({ info }: OwnServer): number | undefined {
   return info.has('key_count') ? Number(info.get('key_count')) : undefined;
-}
-
-export function slotCount(node: NodeView): number {
-  return rangesOf(node).reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
 function hasFailed(node: NodeView | undefined): boolean {

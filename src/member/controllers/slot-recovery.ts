@@ -1,7 +1,7 @@
 /** Applies decisions/recovery.ts to one node: carries out `accept-loss`, and names the slots that no shard has. */
 import type { SlotSet } from '../../cluster/view/slots.js';
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
-import { formatRanges } from '../../cluster/view/slot-ranges.js';
+import { formatRanges, formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { rangesTextOf } from '../components/views.js';
 import type { LocalView } from '../decisions/local-view.js';
@@ -17,7 +17,6 @@ import {
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Deadlines } from '../model/schedule.js';
-import { formatSlots, parseSlots } from '../model/slot-ranges.js';
 import { REPORT_EXPIRY_MS } from '../times.js';
 
 type Done = (refusal: string | null) => void;

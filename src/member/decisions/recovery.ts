@@ -4,10 +4,10 @@
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { SlotSet } from '../../cluster/view/slots.js';
+import { formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
 import { hostsOf, shardName } from '../model/layout.js';
 import { shortName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
-import { formatSlots, parseSlots } from '../model/slot-ranges.js';
 import type { GroupView } from './group-view.js';
 import { mostCurrentServer, type ShardView } from './shard-view.js';
 

@@ -22,9 +22,11 @@ import {
 import { memberName } from './member-list.js';
 import { machineMemoryShape } from './memory-budget.js';
 import { noteShape, type Note } from './note-kinds.js';
-import { slotRangesShape } from './slot-ranges.js';
 
 export type { Layout, Shard } from './layout.js';
+
+/** Slots as `0-99,200`. */
+export const slotRangesShape = v.pipe(v.string(), v.regex(/^[\d,-]*$/));
 
 const names = v.array(memberName);
 const flag = v.optional(v.boolean());

@@ -2,8 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
-import { rangeText, SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
+import { SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
 import { toNodeId } from '../../../src/failover/identity.js';
+import { rangeText } from '../../../src/client/cluster-nodes.js';
 
 function node(name: string): KnownNode {
   const id = toNodeId(name.padEnd(40, '0'));

@@ -2,12 +2,12 @@
  * Checks a cluster step by step: whether the nodes agree, and whether slots are open, uncovered or owned by several
  * nodes. `fix` runs the same checks with repairs.
  */
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { nodesAgree } from './agreement.js';
 import type { Cluster } from './cluster.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
-import { SlotSet } from './slot-set.js';
 
 /** The number of pending requests about slots to one node. */
 const QUESTIONS_IN_FLIGHT = 512;
@@ -125,10 +125,14 @@ async function findMultipleOwners(cluster: Cluster): Promise<Map<number, Cluster
 }
 
 /** Counts the keys of each of these slots on a node. */
-export async function countKeys(node: ClusterNode, slots: readonly number[]): Promise<Map<number, number>> {
+export async function countKeys(
+  node: ClusterNode,
+  slots: readonly number[],
+  batchSize = QUESTIONS_IN_FLIGHT,
+): Promise<Map<number, number>> {
   const counts = new Map<number, number>();
-  for (let start = 0; start < slots.length; start += QUESTIONS_IN_FLIGHT) {
-    const some = slots.slice(start, start + QUESTIONS_IN_FLIGHT);
+  for (let start = 0; start < slots.length; start += batchSize) {
+    const some = slots.slice(start, start + batchSize);
     const answers = await Promise.all(some.map((slot) => node.keyCountInSlot(slot)));
     for (const [index, slot] of some.entries()) counts.set(slot, answers[index]!);
   }

@@ -8,11 +8,11 @@ import { rangesOf } from '../../../client/cluster-nodes.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Clock } from '../../../base/platform/platform.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { BatchSize } from './batch-size.js';
 import { ClusterManagerError, AlreadyReported, NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
 import type { Report } from './report.js';
-import { SlotSet } from './slot-set.js';
 import { findDifferentValues } from './value-comparison.js';
 
 export interface TransferSettings {

@@ -1,14 +1,20 @@
 /** A node of the cluster: its connection and the state that it reported. */
 import { formatAddress } from '../../../client/address.js';
-import { parseNodeLine, rangesOf, type NodeAddress, type NodeView } from '../../../client/cluster-nodes.js';
+import {
+  parseNodeLine,
+  rangesOf,
+  rangeText,
+  type NodeAddress,
+  type NodeView,
+} from '../../../client/cluster-nodes.js';
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { infoFields } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { ClusterManagerError, NodeReplyError, NodeUnreachableError } from './errors.js';
-import { formatSlots, SlotSet } from './slot-set.js';
 
 /** The arguments of a command. A list stands for its elements. */
 export type Words = readonly (string | readonly string[])[];
@@ -182,7 +188,7 @@ export class ClusterNode {
     const flags = [...this.flags].filter((flag) => flag !== 'myself').join(',');
     const lines = [
       `${this.isMaster ? 'M' : 'S'}: ${this.id} ${this.address}`,
-      `   slots:${formatSlots(this.slots)} (${this.slots.count} slots) ${flags}`,
+      `   slots:${formatSlots(this.slots)} (${this.slots.size} slots) ${flags}`,
     ];
     if (this.masterId !== null) lines.push(`   replicates ${this.masterId}`);
     else if (this.replicaCount > 0) lines.push(`   ${this.replicaCount} additional replica(s)`);
@@ -225,4 +231,12 @@ export function resolveAddress(
         );
     });
   });
+}
+
+/** Formats slots as the cluster manager prints them: `[0-5460],[7000]`. */
+export function formatSlots(slots: SlotSet): string {
+  return slots
+    .ranges()
+    .map((range) => `[${rangeText(range)}]`)
+    .join();
 }

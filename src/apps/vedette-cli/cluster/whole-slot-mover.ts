@@ -4,15 +4,16 @@
  */
 import { ReplyError } from '../../../client/reply.js';
 import { parseProgress } from '../../../cluster/slot-migration/progress-text.js';
-import { pushAll } from '../../../base/platform/arrays.js';
 import { delay } from '../../../base/platform/delay.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
+import { formatRanges } from '../../../cluster/view/slot-ranges.js';
 import { ClusterManagerError } from './errors.js';
 import type { SlotMove } from './key-transfer.js';
 import type { MoveProgress } from './move-progress.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';
 import { lacksMemory, parseSlotExports, type SlotExportEntry } from './slot-exports.js';
-import { SlotSet } from './slot-set.js';
+import { countKeys } from './check.js';
 
 const POLL_INTERVAL_MS = 50;
 /** The clients of a node would wait behind thousands of questions. */
@@ -75,13 +76,13 @@ async function moveParcel(
   { source, target, moves }: Parcel,
   progress: MoveProgress,
 ): Promise<boolean> {
-  const counts = await countKeys(source, moves);
-  const ranges = SlotSet.of(moves.map(({ slot }) => slot)).ranges();
-  const words = ranges.flatMap(({ first, last }) => [String(first), String(last)]);
+  const slots = SlotSet.of(moves.map(({ slot }) => slot));
+  const counts = await countKeys(source, [...slots], COUNTS_AT_ONCE);
+  const words = slots.ranges().flatMap(({ first, last }) => [String(first), String(last)]);
   const earlier = new Set((await migrationsOf(source)).map(({ name }) => name));
   const reply = await source.ask('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', words, 'NODE', target.id);
   if (reply instanceof ReplyError) return false;
-  const wanted = ranges.map(({ first, last }) => `${first}-${last}`).join(' ');
+  const wanted = formatRanges(slots);
   for (;;) {
     await delay(session.platform.timers, POLL_INTERVAL_MS);
     const found = (await migrationsOf(source)).find(
@@ -99,23 +100,14 @@ async function moveParcel(
     if (sent !== null) progress.sent(source, sent.slots, sent.keys);
   }
   progress.sent(source, 0, 0);
-  moves.forEach((move, index) => {
+  moves.forEach((move) => {
     source.slots.delete(move.slot);
     target.slots.add(move.slot);
     progress.started(move);
-    progress.keysMoved(move, counts[index] ?? 0);
+    progress.keysMoved(move, counts.get(move.slot) ?? 0);
     progress.finished(move);
   });
   return true;
-}
-
-async function countKeys(source: ClusterNode, moves: readonly SlotMove[]): Promise<number[]> {
-  const counts: number[] = [];
-  while (counts.length < moves.length) {
-    const next = moves.slice(counts.length, counts.length + COUNTS_AT_ONCE);
-    pushAll(counts, await Promise.all(next.map(({ slot }) => source.keyCountInSlot(slot))));
-  }
-  return counts;
 }
 
 async function migrationsOf(node: ClusterNode): Promise<readonly SlotExportEntry[]> {

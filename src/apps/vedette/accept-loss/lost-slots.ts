@@ -5,7 +5,7 @@ import { describeShard, dataStateOf, unclaimedSlots } from '../../../member/deci
 import type { ShardView } from '../../../member/decisions/shard-view.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { serverName, type MemberName } from '../../../member/model/member-list.js';
-import { formatSlots } from '../../../member/model/slot-ranges.js';
+import { formatSlots } from '../../../cluster/view/slot-ranges.js';
 import { NotYet, retry, type RetryContext } from '../reshard/retry.js';
 import type { MemberAccess } from '../serve/member-access.js';
 

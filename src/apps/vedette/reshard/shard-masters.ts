@@ -9,8 +9,8 @@ import { reasonOf } from '../../../client/errors.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { parseSlotExports, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
-import { SlotSet } from '../../vedette-cli/cluster/slot-set.js';
 import { NotYet } from './retry.js';
 import type { ShardLoad } from './slot-plan.js';
 
@@ -57,7 +57,7 @@ export class ShardMasters {
   async read(goals: readonly ShardGoal[]): Promise<ShardState[]> {
     const shards = await Promise.all(goals.map((goal) => this.readShard(goal)));
     const claims = shards.flatMap(({ slotBytes }) => [...slotBytes.keys()]);
-    if (claims.length !== SLOT_COUNT || SlotSet.of(claims).count !== SLOT_COUNT)
+    if (claims.length !== SLOT_COUNT || SlotSet.of(claims).size !== SLOT_COUNT)
       throw new NotYet('the shards do not agree on the owners of all slots');
     return shards;
   }

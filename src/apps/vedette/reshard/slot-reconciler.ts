@@ -6,8 +6,8 @@ import { delay } from '../../../base/platform/delay.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { isRunning, lacksMemory, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
-import { SlotSet } from '../../vedette-cli/cluster/slot-set.js';
 import { NotYet, retry, type RetryContext } from './retry.js';
 import type { ShardGoal, ShardMasters, ShardState } from './shard-masters.js';
 import {

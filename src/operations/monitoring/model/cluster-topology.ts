@@ -1,6 +1,6 @@
 /** Puts the views of all nodes of a cluster together. Pure. */
 import { formatAddress } from '../../../client/address.js';
-import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
+import { rangesOf, rangeText, slotCountIn, type NodeView } from '../../../client/cluster-nodes.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
@@ -63,7 +63,7 @@ export function clusterTopology(
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
     return {
       name: further.length === 0 ? first : `${first}+${further.length}`,
-      ownedSlots: slotCountIn([first, ...further]),
+      ownedSlots: slotCountIn({ slots: [first, ...further] }),
       claimants: deposed.filter(({ line }) => overlap(line.slots, [first, ...further])),
       ...shard(master, replicas, masters),
     };
@@ -82,10 +82,6 @@ function overlap(a: readonly string[], b: readonly string[]): boolean {
   return rangesOf({ slots: a }).some((one) =>
     others.some(({ first, last }) => one.first <= last && first <= one.last),
   );
-}
-
-function slotCountIn(slots: readonly string[]): number {
-  return rangesOf({ slots }).reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
 function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): Node[] {
@@ -188,9 +184,7 @@ function slotOwners(nodes: readonly Node[]): { ranges: Map<string, string[]>; un
     while (last + 1 < SLOT_COUNT && owners[last + 1] === owners[first]) last++;
     const id = claimants[owners[first]]?.id;
     if (id !== undefined && !ranges.has(id)) ranges.set(id, []);
-    (id === undefined ? uncovered : ranges.get(id)!).push(
-      first === last ? String(first) : `${first}-${last}`,
-    );
+    (id === undefined ? uncovered : ranges.get(id)!).push(rangeText({ first, last }));
   }
   return { ranges, uncovered };
 }

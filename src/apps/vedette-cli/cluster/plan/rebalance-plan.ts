@@ -1,6 +1,6 @@
 /** Plans the transfers of slots that give every master its share by weight. Pure. */
 import { SLOT_COUNT } from '../../../../base/resp/key-slot.js';
-import type { SlotSet } from '../slot-set.js';
+import type { SlotSet } from '../../../../cluster/view/slots.js';
 
 export interface WeightedMaster<Node> {
   readonly node: Node;
@@ -38,8 +38,8 @@ export function planRebalance<Node>(
   let isWorthWhile = false;
   const accounts = masters.map(({ node, slots, weight }): Account<Node> => {
     const expected = Math.trunc(Math.fround(Math.fround(SLOT_COUNT / totalWeight) * weight)) || 0;
-    if (isBeyond(thresholdPercent, slots.count, expected)) isWorthWhile = true;
-    return { node, balance: slots.count - expected };
+    if (isBeyond(thresholdPercent, slots.size, expected)) isWorthWhile = true;
+    return { node, balance: slots.size - expected };
   });
   if (!isWorthWhile) return { totalWeight, transfers: null };
   spreadSurplus(accounts);

@@ -1,6 +1,6 @@
 /** Chooses the slots that each source gives to the target of a resharding, as redis-cli does. Pure. */
 import { pushAll } from '../../../../base/platform/arrays.js';
-import type { SlotSet } from '../slot-set.js';
+import type { SlotSet } from '../../../../cluster/view/slots.js';
 
 export interface SlotOwner {
   readonly slots: SlotSet;
@@ -19,12 +19,12 @@ export function planReshard<Node extends SlotOwner>(
   sources: readonly Node[],
   slotCount: number,
 ): PlannedSlot<Node>[] {
-  const total = sources.reduce((sum, { slots }) => sum + slots.count, 0);
-  const largestFirst = [...sources].sort((a, b) => b.slots.count - a.slots.count);
+  const total = sources.reduce((sum, { slots }) => sum + slots.size, 0);
+  const largestFirst = [...sources].sort((a, b) => b.slots.size - a.slots.size);
   const planned: PlannedSlot<Node>[] = [];
   for (const [index, source] of largestFirst.entries()) {
     // Single precision as in redis-cli, because it affects the result if a share is almost an integer.
-    const share = Math.fround(Math.fround(slotCount / total) * source.slots.count);
+    const share = Math.fround(Math.fround(slotCount / total) * source.slots.size);
     const limit = Math.min(index === 0 ? Math.ceil(share) : Math.floor(share), slotCount - planned.length);
     pushAll(
       planned,

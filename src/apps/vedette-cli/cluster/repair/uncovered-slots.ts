@@ -2,8 +2,8 @@
  * Assigns slots without an owner to a master: to one that has keys of the slot, or to any. The user must confirm each
  * step.
  */
-import type { ClusterNode } from '../node.js';
-import { formatSlots, SlotSet } from '../slot-set.js';
+import { SlotSet } from '../../../../cluster/view/slots.js';
+import { formatSlots, type ClusterNode } from '../node.js';
 import { countHeldKeys } from './held-keys.js';
 import { takeSlot } from './ownership.js';
 import type { RepairContext } from './context.js';

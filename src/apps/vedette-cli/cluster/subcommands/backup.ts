@@ -80,7 +80,7 @@ function nodeJson(node: ClusterNode, errorCount: number): string {
     ['port', String(node.port)],
     ['replicate', JSON.stringify(node.masterId)],
     ['slots', JSON.stringify(ranges)],
-    ['slots_count', String(node.slots.count)],
+    ['slots_count', String(node.slots.size)],
     ['flags', JSON.stringify([...node.flags].filter((flag) => flag !== 'myself').join(','))],
     ['current_epoch', String(node.configEpoch)],
   ];

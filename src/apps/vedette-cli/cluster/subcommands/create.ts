@@ -1,9 +1,10 @@
 /** `create`: creates a cluster from empty nodes. */
+import { SlotSet } from '../../../../cluster/view/slots.js';
 import { waitForAgreement, waitForJoin, waitUntilAllSee, waitUntilServing } from '../agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster, requireClusterMode, requireEmpty } from '../cluster.js';
 import { ClusterManagerError } from '../errors.js';
-import { resolveAddress, type ClusterNode } from '../node.js';
+import { formatSlots, resolveAddress, type ClusterNode } from '../node.js';
 import { parseNodeAddress, type NodeAddress } from '../../../../client/cluster-nodes.js';
 import { allocate, countMasters, LEAST_MASTERS, type Allocation } from '../plan/allocation.js';
 import {
@@ -13,7 +14,6 @@ import {
   type AffinityNode,
 } from '../plan/anti-affinity.js';
 import { connectNode, type ClusterSession } from '../session.js';
-import { formatSlots, SlotSet } from '../slot-set.js';
 import type { Subcommand } from './subcommand.js';
 
 export const create: Subcommand = {
@@ -150,5 +150,5 @@ function describe(node: ClusterNode, roles: Roles): string {
   const role = roles.get(node);
   if (role === undefined) return node.describe();
   if ('master' in role) return `S: ${node.id} ${node.address}\n   replicates ${role.master.id}`;
-  return `M: ${node.id} ${node.address}\n   slots:${formatSlots(role.slots)} (${role.slots.count} slots) master`;
+  return `M: ${node.id} ${node.address}\n   slots:${formatSlots(role.slots)} (${role.slots.size} slots) master`;
 }

@@ -54,7 +54,7 @@ async function showInfo({ report }: ClusterSession, cluster: Cluster): Promise<v
     const count = Number(await master.call('DBSIZE'));
     const replicas = cluster.nodes.filter(({ masterId }) => masterId === master.id).length;
     report.line(
-      `${master.address} (${master.id.slice(0, 8)}...) -> ${count} keys | ${master.slots.count} slots | ${replicas} slaves.`,
+      `${master.address} (${master.id.slice(0, 8)}...) -> ${count} keys | ${master.slots.size} slots | ${replicas} slaves.`,
     );
     keys += count;
   }

@@ -58,7 +58,7 @@ export const deleteNode: Subcommand = {
     const cluster = await Cluster.load(session, address);
     const node = cluster.nodeById(id);
     if (node === null) throw new ClusterManagerError(`[ERR] No such node ID ${id}`);
-    if (node.slots.count > 0) {
+    if (node.slots.size > 0) {
       throw new ClusterManagerError(
         `[ERR] Node ${node.address} is not empty! Reshard data away and try again.`,
       );

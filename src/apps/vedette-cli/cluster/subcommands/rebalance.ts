@@ -31,7 +31,7 @@ export const rebalance: Subcommand = {
     const { report, options } = session;
     const cluster = await Cluster.load(session, readAddress(words));
     const weights = readWeights(cluster, options.weights);
-    const involved = cluster.masters.filter((node) => options.usesEmptyMasters || node.slots.count > 0);
+    const involved = cluster.masters.filter((node) => options.usesEmptyMasters || node.slots.size > 0);
     const { problems } = await checkCluster(session, cluster, { isQuiet: true });
     if (problems.length > 0) {
       report.error('*** Please fix your cluster problems before rebalancing');

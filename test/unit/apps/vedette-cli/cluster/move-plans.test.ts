@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { planRebalance } from '../../../../../src/apps/vedette-cli/cluster/plan/rebalance-plan.js';
 import { planReshard } from '../../../../../src/apps/vedette-cli/cluster/plan/reshard-plan.js';
-import { SlotSet } from '../../../../../src/apps/vedette-cli/cluster/slot-set.js';
 import { SLOT_COUNT } from '../../../../../src/base/resp/key-slot.js';
+import { SlotSet } from '../../../../../src/cluster/view/slots.js';
 
 /** A master with `count` slots from `first` on. */
 function master(name: string, count: number, first = 0) {

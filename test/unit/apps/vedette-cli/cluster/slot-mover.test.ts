@@ -11,7 +11,7 @@ import type { MoveProgress } from '../../../../../src/apps/vedette-cli/cluster/m
 import type { Words } from '../../../../../src/apps/vedette-cli/cluster/node.js';
 import { Report } from '../../../../../src/apps/vedette-cli/cluster/report.js';
 import { MoveFailed, SlotMover } from '../../../../../src/apps/vedette-cli/cluster/slot-mover.js';
-import { SlotSet } from '../../../../../src/apps/vedette-cli/cluster/slot-set.js';
+import { SlotSet } from '../../../../../src/cluster/view/slots.js';
 import { ScriptedTerminal } from '../../../../support/scripted-terminal.js';
 
 type SlotState = { readonly kind: 'importing' | 'migrating'; readonly peer: string };
@@ -198,7 +198,7 @@ describe('moving slots', () => {
         await mover.move(moves, SILENT);
         expect(allKeys(world)).toEqual(before);
         expect(target.keys.size).toBe(before.length);
-        expect(target.slots.count).toBe(moves.length);
+        expect(target.slots.size).toBe(moves.length);
         expect(world.nodes.every(({ states }) => states.size === 0)).toBe(true);
       }),
       { numRuns: 100 },
@@ -276,6 +276,6 @@ describe('moving slots', () => {
       if (state === 'NODE') throw new NodeReplyError('first', 'ERR Please use SETSLOT only with masters.');
     };
     await mover.move(moves, SILENT);
-    expect(target.slots.count).toBe(moves.length);
+    expect(target.slots.size).toBe(moves.length);
   });
 });
