@@ -2,7 +2,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import { asWord } from '../../base/resp/ascii.js';
 import type { Screen } from './screen.js';
-import { wrap } from './wrap.js';
+import { wrap } from './text-layout.js';
 
 export function addConfigOption(command: Command): Command {
   return command.option('--config <file>', 'your redis.conf; its addresses, ports and paths are replaced');

@@ -4,7 +4,7 @@ import { formatTimestamp } from '../../base/log/timestamp.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { takesEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
-import { wrap } from './wrap.js';
+import { wrap } from './text-layout.js';
 
 const CLEAR_LINE = '\r\x1b[K';
 const FIELD_INDENT = 2;

@@ -1,6 +1,5 @@
 /** The command-line options of `vedette compare`. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { maxOf } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { LabError } from '../../topologies/errors.js';
@@ -14,6 +13,7 @@ import { addConfigOption, addSentinelConfigOptions } from '../configuration-flag
 import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
 import { Screen } from '../screen.js';
 import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
+import { formatTable } from '../text-layout.js';
 import { commandLineOf } from './command-line.js';
 import { findEngines, type EngineFlags } from './engines.js';
 import type { Outputs } from './outputs.js';
@@ -184,10 +184,8 @@ function compareOptions(command: Command): Command {
 }
 
 function faultsHelp(): string {
-  const width = maxOf(FAULTS.map(({ length }) => length));
-  const line = (name: string, text: string): string => `  ${name.padEnd(width)}  ${text}`;
-  const standard = line('standard', STANDARD_FAULTS.join(', '));
-  return ['', 'Faults:', ...FAULTS.map((name) => line(name, FAULT_TEXTS[name])), standard].join('\n');
+  const rows = [...FAULTS.map((name) => [name, FAULT_TEXTS[name]]), ['standard', STANDARD_FAULTS.join(', ')]];
+  return ['', 'Faults:', ...formatTable(rows).map((line) => `  ${line}`)].join('\n');
 }
 
 /** @throws RangeError for options that contradict each other */

@@ -1,11 +1,12 @@
 /** `vedette compare`: runs the trials, and reports the results on the terminal and in files. */
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
+import { counted } from '../../../base/text/format.js';
 import { LabError } from '../../topologies/errors.js';
 import { printNotes } from '../configuration-flags.js';
 import type { Screen } from '../screen.js';
 import { statusOfSignal } from '../signals.js';
-import { counted } from '../wrap.js';
+import { wrapText } from '../text-layout.js';
 import { withoutSecrets } from './command-line.js';
 import { expectedTrialMs, formatEstimate } from './duration.js';
 import { identityOf, nameOfColumn, triedOf } from './figures.js';
@@ -13,7 +14,6 @@ import { requireWritable, writeOutputs, type Outputs } from './outputs.js';
 import { Progress } from './progress.js';
 import { reportOf } from './report/report.js';
 import { renderTerminal } from './report/terminal.js';
-import { wrapText } from './report/text-layout.js';
 import { parseResults } from './results-file.js';
 import type { CompareResults } from './results.js';
 import { planOf, runComparison } from './run.js';

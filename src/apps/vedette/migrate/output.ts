@@ -8,7 +8,7 @@ import type { Verification } from '../../../operations/migration/verify.js';
 import { describeDifference, describeKey } from '../../../operations/migration/verifying/differences.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import type { Screen } from '../screen.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 
 const JSON_INTERVAL_MS = 400;
 /** A terminal also shows the latest progress in its last line. */

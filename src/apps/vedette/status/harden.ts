@@ -7,7 +7,7 @@ import { assess } from '../../../operations/monitoring/model/assess.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access, TargetFlags } from '../target-flags.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 
 const OF_MEMBERS = 'The members of `vedette serve` choose their own settings for failovers.';
 const OF_SINGLE_SERVER =

@@ -7,7 +7,7 @@ import { assess } from '../../../operations/monitoring/model/assess.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 
 const TIME_WIDTH = 10;
 

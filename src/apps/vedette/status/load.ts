@@ -16,15 +16,13 @@ import {
 import type { LargestKeys, Load } from '../../../operations/monitoring/load/load.js';
 import { assess } from '../../../operations/monitoring/model/assess.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
-import { maxOf } from '../../../base/platform/arrays.js';
 import type { Timers } from '../../../base/platform/platform.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
-import { COLUMNS } from '../wrap.js';
+import { COLUMNS, columnWidths, formatTable, GAP } from '../text-layout.js';
 
 const SHOWN_ROWS = 8;
 const WIDEST_TEXT = 21;
-const GAP = '  ';
 const PROGRESS_INTERVAL_MS = 200;
 
 export interface LoadFlags {
@@ -91,18 +89,13 @@ export function printLoad(screen: Screen, figures: Load, showsAll: boolean): voi
 function printTable(screen: Screen, { columns, rows }: Table, showsAll: boolean): void {
   const shown = showsAll ? rows : rows.slice(0, SHOWN_ROWS);
   const lines = [columns.map(([title]) => title.toUpperCase()), ...shown.map(({ cells }) => cells)];
-  const needed = columns.map((_, at) =>
-    maxOf(
-      lines.map((cells) => cells[at].length),
-      0,
-    ),
-  );
+  const needed = columnWidths(lines);
   const others = needed.slice(1).map((width) => Math.min(width, WIDEST_TEXT));
   const room = others.reduce((left, width) => left - width - GAP.length, COLUMNS);
   const widths = showsAll ? needed : [Math.min(needed[0], room), ...others];
-  const fitted = (cell: string, at: number): string =>
-    columns[at][1] === 'number' ? cell.padStart(widths[at]) : cut(cell, widths[at]).padEnd(widths[at]);
-  const [head, ...body] = lines.map((cells) => cells.map(fitted).join(GAP).trimEnd());
+  const isNumber = (at: number): boolean => columns[at][1] === 'number';
+  const fitted = lines.map((cells) => cells.map((cell, at) => (isNumber(at) ? cell : cut(cell, widths[at]))));
+  const [head, ...body] = formatTable(fitted, widths, isNumber);
   for (const line of [screen.colors.dim(head), ...body]) screen.line(line);
   if (shown.length < rows.length)
     screen.line(screen.colors.dim(`and ${rows.length - shown.length} more with --all`));

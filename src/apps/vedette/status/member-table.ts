@@ -1,9 +1,8 @@
 /** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
 import { formatBytes } from '../../../base/text/format.js';
 import type { MemberStatus } from '../../../operations/monitoring/model/status.js';
-import { maxOf } from '../../../base/platform/arrays.js';
 import type { Screen } from '../screen.js';
-import { COLUMNS } from '../wrap.js';
+import { COLUMNS, columnWidths, formatTable, GAP } from '../text-layout.js';
 
 interface Row {
   readonly state: string;
@@ -26,7 +25,6 @@ export const LAG: Column = {
 };
 export const VERSION: Column = { title: 'VERSION', cell: ({ version }) => version ?? '' };
 
-const GAP = '  ';
 /** The name, the role and the state are shown even beside the long names of Kubernetes. */
 const LEAST_COLUMNS = 3;
 
@@ -37,25 +35,19 @@ export function printMembers<Member extends Row>(
   wanted: readonly Column<Member>[],
 ): void {
   const { dim, red, yellow, green } = screen.colors;
+  const used = wanted.filter(({ cell }) => members.some((member) => cell(member) !== ''));
+  const rows = [
+    used.map(({ title }) => title),
+    ...members.map((member) => used.map(({ cell }) => cell(member))),
+  ];
   let room = COLUMNS + GAP.length;
-  const columns = wanted
-    .filter(({ cell }) => members.some((member) => cell(member) !== ''))
-    .map((column) => ({
-      ...column,
-      width: maxOf(
-        members.map((member) => column.cell(member).length),
-        column.title.length,
-      ),
-    }))
-    .filter(({ width }, index) => (room -= width + GAP.length) >= 0 || index < LEAST_COLUMNS);
-  const lineOf = (cells: readonly string[]): string =>
-    cells
-      .map((cell, index) => cell.padEnd(columns[index].width))
-      .join(GAP)
-      .trimEnd();
-  screen.line(dim(lineOf(columns.map(({ title }) => title))));
-  for (const member of members) {
-    const line = lineOf(columns.map(({ cell }) => cell(member)));
+  const widths = columnWidths(rows).filter(
+    (width, index) => (room -= width + GAP.length) >= 0 || index < LEAST_COLUMNS,
+  );
+  const [head, ...lines] = formatTable(rows.map((cells) => cells.slice(0, widths.length)));
+  screen.line(dim(head));
+  for (const [index, member] of members.entries()) {
+    const line = lines[index];
     if (member.state !== 'up') screen.line((member.state === 'down' ? red : yellow)(line));
     else screen.line(member.role === 'master' ? green(line) : line);
     if (member.progress) screen.indented(yellow(member.progress));

@@ -17,7 +17,7 @@ import {
   type Status,
 } from '../../../operations/monitoring/model/status.js';
 import type { Screen } from '../screen.js';
-import { COLUMNS, wrap } from '../wrap.js';
+import { COLUMNS, wrap } from '../text-layout.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from './member-table.js';
 import { consistencyText } from '../../../operations/monitoring/model/consistency.js';
 

@@ -9,7 +9,7 @@ import type { Health, Status } from '../../../operations/monitoring/model/status
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 import { printStatus } from './status-screen.js';
 
 const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1, down: 2 };

@@ -8,7 +8,7 @@ import { releasedSign } from '../../../operations/monitoring/live/released-names
 import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Screen } from '../screen.js';
-import { COLUMNS, wrap } from '../wrap.js';
+import { COLUMNS, wrap } from '../text-layout.js';
 
 const COLORS = { good: 'green', bad: 'red', doubtful: 'yellow', plain: 'cyan' } as const;
 const TIME_WIDTH = 9;

@@ -5,7 +5,7 @@ import { LabError } from '../../topologies/errors.js';
 import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
 import { isPortFree, LAST_PORT } from '../../topologies/ports/ports.js';
 import { HOST, isPortCollision } from '../../topologies/topology.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 import { isGiven } from './kept-options.js';
 
 /** Distance between the first ports that are tried. */

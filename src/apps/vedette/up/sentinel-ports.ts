@@ -3,7 +3,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
 import { LAST_PORT } from '../../topologies/ports/ports.js';
 import { portsOfSentinelTopology, SENTINEL_PORT_DISTANCE } from '../../topologies/sentinel-topology.js';
-import { wrap } from '../wrap.js';
+import { wrap } from '../text-layout.js';
 import { firstUsable, outgoingPortsWarning, portsNear, usedOf, type PortChoice } from './port-advice.js';
 
 export const DEFAULT_MASTER_PORT = 6379;

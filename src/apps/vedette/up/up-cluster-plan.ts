@@ -1,5 +1,6 @@
 /** Plans the topology of `vedette up cluster`: a new cluster, or the one in its directory. */
 import type { Platform } from '../../../base/platform/platform.js';
+import { counted } from '../../../base/text/format.js';
 import { withBuses } from '../../topologies/cluster/cluster-topology.js';
 import { failoverSettingsFrom } from './failover-options.js';
 import { importedServerSettings } from '../../topologies/imported/topology-settings.js';
@@ -12,7 +13,6 @@ import { proxyFrom } from './proxy-option.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
 import type { Plan, PlanContext, UpFlags } from './up-plan.js';
-import { counted } from '../wrap.js';
 
 export const DEFAULT_NODE_PORT = 7000;
 

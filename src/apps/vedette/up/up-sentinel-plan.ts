@@ -1,5 +1,6 @@
 /** Plans the topology of `vedette up sentinel`: a new one, or the one in its directory. */
 import type { Platform } from '../../../base/platform/platform.js';
+import { counted } from '../../../base/text/format.js';
 import { LabError } from '../../topologies/errors.js';
 import { failoverSettingsFrom } from './failover-options.js';
 import {
@@ -17,7 +18,6 @@ import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import type { Plan, PlanContext, UpFlags } from './up-plan.js';
 import { demonstrateSentinel } from './up-sentinel.js';
-import { counted } from '../wrap.js';
 
 export interface UpSentinelFlags extends UpFlags {
   readonly sentinels: number;

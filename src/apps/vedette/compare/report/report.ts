@@ -1,5 +1,5 @@
 /** The content of a report. The terminal, HTML, Markdown and JUnit only arrange it. Pure. */
-import { counted } from '../../wrap.js';
+import { counted } from '../../../../base/text/format.js';
 import { formatSeconds, nameOfColumn, triedOf } from '../figures.js';
 import type { ColumnResults, CompareResults } from '../results.js';
 import { FAULT_TEXTS, type Fault, type Limits } from '../settings.js';

@@ -11,7 +11,12 @@ import {
   type Spread,
 } from '../figures.js';
 import { PHASES, type ColumnResults, type Phase } from '../results.js';
-import type { TableRow } from './text-layout.js';
+
+/** A row of a table: its label, and a cell for each column. */
+interface TableRow {
+  readonly label: string;
+  readonly cells: readonly string[];
+}
 
 export interface Table {
   readonly headings: readonly string[];

@@ -1,12 +1,11 @@
 /** Renders a report for a terminal of 80 columns. Pure. */
 import type { Screen } from '../../screen.js';
+import { COLUMNS, wrappedTable, wrapText } from '../../text-layout.js';
 import { STATUS_WORDS, type Report } from './report.js';
 import { TABLE_CAPTION, tableOf, type Table } from './table.js';
-import { formatTable, wrapText } from './text-layout.js';
 
 const SCORES_IN_A_LINE = 5;
 const FIGURES_IN_A_LINE = 4;
-const WIDTH = 80;
 
 export function renderTerminal(report: Report, { bold, green, red }: Screen['colors']): string[] {
   const { verdict, warnings, topologies, rows, causes, notes, setup } = report;
@@ -47,7 +46,7 @@ export function renderTerminal(report: Report, { bold, green, red }: Screen['col
 }
 
 function item(text: string, prefix: string): string[] {
-  return wrapText(text, WIDTH - prefix.length).map(
+  return wrapText(text, COLUMNS - prefix.length).map(
     (line, index) => (index === 0 ? prefix : ' '.repeat(prefix.length)) + line,
   );
 }
@@ -58,7 +57,7 @@ function tablesOf({ headings, rows }: Table, maxColumns: number, isText: boolean
   const size = Math.ceil(headings.length / count);
   return Array.from({ length: count }, (_, index) => {
     const part = (cells: readonly string[]): string[] => cells.slice(index * size, (index + 1) * size);
-    const ownRows = rows.map(({ label, cells }) => ({ label, cells: part(cells) }));
-    return formatTable(part(headings), ownRows, () => isText);
+    const ownRows = rows.map(({ label, cells }) => [label, ...part(cells)]);
+    return wrappedTable([['', ...part(headings)], ...ownRows], (column) => column > 0 && !isText);
   });
 }

@@ -1,6 +1,6 @@
 /** Judges one trial by the limits, and gives the cause of each failure with the evidence for it. Pure. */
 import { pushAll } from '../../../../base/platform/arrays.js';
-import { counted } from '../../wrap.js';
+import { counted } from '../../../../base/text/format.js';
 import { formatSeconds, uncheckedIn } from '../figures.js';
 import type { Loss, Stuck, TrialResult, Unchecked } from '../results.js';
 import type { Limits } from '../settings.js';

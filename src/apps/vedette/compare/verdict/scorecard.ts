@@ -1,7 +1,6 @@
 /** The scorecard: a verdict for each fault and topology, and the causes of all failures with their remedies. Pure. */
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { listed } from '../../../../base/text/format.js';
-import { counted } from '../../wrap.js';
+import { counted, listed } from '../../../../base/text/format.js';
 import { formatSeconds, nameOfColumn, spreadOf, totalOf, triedOf, uncheckedIn } from '../figures.js';
 import type { ColumnResults, CompareResults, TrialResult } from '../results.js';
 import { needsFailover, type Fault, type Limits } from '../settings.js';
