@@ -11,6 +11,7 @@ import { infoFields } from '../../client/info.js';
 import type { Reply } from '../../client/reply.js';
 import type { ChildExit, ChildProcess, Platform } from '../../base/platform/platform.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { LabError } from './errors.js';
 import { valueOf } from './kept-configuration.js';
 import type { ProcessGuard } from './process-guard.js';
@@ -66,7 +67,6 @@ const CONNECTION_TIMEOUT_MS = 2000;
 /** On an overloaded machine a healthy process may get no CPU time for seconds. */
 const CALL_TIMEOUT_MS = 10_000;
 export const CONFIGURATION_FILE = 'member.conf';
-const CONFIGURATION_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;
 export const LOG_FILE = 'member.log';
 
@@ -239,7 +239,7 @@ export class Member extends EventEmitter<MemberEvents> {
     if (command !== undefined && this.options.isSupervisor !== true) return;
     const lines = [...configuration, ...furtherLines];
     const text = bytesFromText(lines.join('\n') + '\n');
-    disk.replaceFileSync(this.configurationFile, Buffer.from(text, 'latin1'), CONFIGURATION_MODE);
+    disk.replaceFileSync(this.configurationFile, Buffer.from(text, 'latin1'), PRIVATE_FILE_MODE);
   }
 
   private async connect(): Promise<ClientConnection> {

@@ -7,6 +7,7 @@ import { tlsNetwork } from '../../client/tls-network.js';
 import { makeLocalCertificates } from '../../base/platform/node/certificates/local-certificates.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import type { TlsClientSettings, TlsServerSettings } from '../../base/platform/tls.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { quote } from './configuration.js';
 
 /** The TLS options for clients of a topology. The names are those of Node's `tls.connect`. */
@@ -26,7 +27,6 @@ const LEAST_DAYS = 30;
 /** The clock of a container may be behind. */
 const EARLIER_DAYS = 1;
 const PUBLIC_MODE = 0o644;
-const PRIVATE_MODE = 0o600;
 
 export class TopologyTls {
   /** The paths of the certificates. */
@@ -92,7 +92,7 @@ export function writeCertificates(
 ): Readonly<TlsCertificates> {
   const files = filesOf(directory, side);
   disk.makeDirectorySync(directory);
-  disk.replaceFileSync(files.key, Buffer.from(key), PRIVATE_MODE);
+  disk.replaceFileSync(files.key, Buffer.from(key), PRIVATE_FILE_MODE);
   disk.replaceFileSync(files.cert, Buffer.from(cert), PUBLIC_MODE);
   disk.replaceFileSync(files.ca, Buffer.from(ca), PUBLIC_MODE);
   return files;

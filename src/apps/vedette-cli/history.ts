@@ -1,6 +1,7 @@
 /** The lines entered by the user, stored in a file between sessions. Lines with passwords are left out. */
 import type { Platform } from '../../base/platform/platform.js';
 import { splitWords } from '../../base/resp/ascii.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { isSensitive } from './command-kinds.js';
 import { dotFilePath } from './dot-file.js';
 import { isRepetition, wholeInteger } from './leading-number.js';
@@ -8,8 +9,6 @@ import { isRepetition, wholeInteger } from './leading-number.js';
 const MAX_LINES = 1000;
 const FILE_VARIABLE = 'REDISCLI_HISTFILE';
 const DEFAULT_FILE = '.vedette_cli_history';
-/** The history may contain private keys and values. */
-const FILE_MODE = 0o600;
 
 export class History {
   private readonly lines: string[];
@@ -69,7 +68,7 @@ export class History {
     if (this.path === null) return;
     try {
       const bytes = Buffer.from(this.lines.join('\n') + '\n', 'latin1');
-      this.platform.disk.replaceFileSync(this.path, bytes, FILE_MODE);
+      this.platform.disk.replaceFileSync(this.path, bytes, PRIVATE_FILE_MODE);
     } catch {
       // If the file cannot be written, the history lasts for this session only.
     }

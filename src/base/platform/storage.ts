@@ -1,7 +1,7 @@
 /** A storage for backups: a folder or a bucket. Servers never load one. */
 import type { Platform } from './platform.js';
 
-/** A backup has all data of the servers, so other users may not read it. */
+/** For files with data or secrets, which other users must not read. */
 export const PRIVATE_FILE_MODE = 0o600;
 export const PRIVATE_FOLDER_MODE = 0o700;
 

@@ -19,10 +19,10 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Shape } from '../../base/platform/json-shapes.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { ServeError } from '../model/errors.js';
 import { passwordsShape, type PasswordRecord } from '../model/shared-ledger.js';
 
-const PRIVATE = 0o600;
 /** The file is rewritten when it has doubled, so a rewrite costs no more than the lines before it. A small file waits for this size. */
 const LEAST_REWRITE_BYTES = 64 * 1024;
 
@@ -103,7 +103,7 @@ export class LedgerFile {
 
   rewrite(line: LedgerLine, done: Written): void {
     const bytes = encode(line);
-    this.disk.replaceFile(this.path, bytes, PRIVATE, (error) => {
+    this.disk.replaceFile(this.path, bytes, PRIVATE_FILE_MODE, (error) => {
       if (error === null) this.firstLineBytes = this.sizeBytes = bytes.length;
       this.finish(error, done);
     });

@@ -6,14 +6,13 @@ import { join } from 'node:path';
 import { Addresses, ADDRESSES_FILE } from '../../instance/launch/member-files.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import type { Contacts } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
 import { RETRY_MS } from '../times.js';
 import { localHostOf } from './listening.js';
-
-const PRIVATE = 0o600;
 
 export class KnownAddresses {
   private readonly addresses: Addresses;
@@ -114,7 +113,7 @@ export class KnownAddresses {
     if (this.isSaving || text === this.savedText) return;
     this.isSaving = true;
     const path = join(this.directory, ADDRESSES_FILE);
-    this.platform.disk.replaceFile(path, Buffer.from(text, 'latin1'), PRIVATE, (error) => {
+    this.platform.disk.replaceFile(path, Buffer.from(text, 'latin1'), PRIVATE_FILE_MODE, (error) => {
       this.isSaving = false;
       if (error !== null) {
         this.onSaveFailure?.(error);

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { CRASH_WINDOW_MS, DISK_CHECK_MS, LONGEST_RETRY_MS, RECONCILE_RETRY_MS } from '../times.js';
 
 /** More than the files that the parts need for their start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
-const PRIVATE = 0o600;
 /** These tell of the process, and not of the disk. */
 const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
@@ -20,7 +20,7 @@ const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 export function failsAsWhole(disk: Disk, directory: string): boolean {
   const path = join(directory, MEMBER_DIRECTORY, 'check.tmp-1');
   try {
-    disk.replaceFileSync(path, BYTES, PRIVATE);
+    disk.replaceFileSync(path, BYTES, PRIVATE_FILE_MODE);
     disk.readFileSync(path);
     disk.unlinkSync(path);
     return false;

@@ -21,6 +21,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import { SHARD_DIRECTORY } from '../../instance/administration/member-directory.js';
 import type { DatasetDirective } from '../../instance/administration/served-dataset.js';
 import { foundingLabel } from '../../replication/dataset/identity.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { datasetIdOf, groupIdentityShape, isWithheld, type GroupIdentity } from '../model/dataset.js';
 import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
 import { ServeError } from '../model/errors.js';
@@ -34,7 +35,6 @@ import { RETRY_MS } from '../times.js';
 import { ServerFiles, textIn } from './server-files.js';
 
 const FORMAT = 1;
-const PRIVATE = 0o600;
 
 /** The content of `member/member.json`. */
 export interface MemberState {
@@ -167,7 +167,7 @@ export class Folder extends ServerFiles {
     const next = { ...this.state, ...change };
     this.pending = next;
     const write = (isFirst: boolean): void =>
-      this.disk.replaceFile(this.statePath, encode(next), PRIVATE, (error) => {
+      this.disk.replaceFile(this.statePath, encode(next), PRIVATE_FILE_MODE, (error) => {
         if (error === null) {
           this.state = next;
           this.pending = null;
@@ -194,7 +194,7 @@ export class Folder extends ServerFiles {
   /** Saves the new state in place of a missing one, and tells whether it was missing. @throws the system's error */
   beginAnew(): boolean {
     if (this.stateProblem === null || this.disk.statusSync(this.statePath) !== null) return false;
-    this.disk.replaceFileSync(this.statePath, encode(this.state), PRIVATE);
+    this.disk.replaceFileSync(this.statePath, encode(this.state), PRIVATE_FILE_MODE);
     this.stateProblem = null;
     return true;
   }
@@ -257,7 +257,7 @@ export class Folder extends ServerFiles {
     };
     if (this.stateProblem !== null) return state;
     this.disk.makeDirectorySync(dirname(this.statePath));
-    this.disk.replaceFileSync(this.statePath, encode(state), PRIVATE);
+    this.disk.replaceFileSync(this.statePath, encode(state), PRIVATE_FILE_MODE);
     return state;
   }
 }

@@ -8,10 +8,10 @@ import { splitWords } from '../../base/resp/ascii.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import { GroupFile } from '../../replication/group/group-file.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import type { MemberSettings, PartKind } from '../model/settings.js';
 import { dataFilesIn } from './data-files.js';
 
-const PRIVATE = 0o600;
 const GROUP_FILE = 'durable-group.json';
 const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
@@ -36,11 +36,16 @@ export class ServerFiles {
     ].join('\n');
     const writes = this.configWrites[kind];
     const write = (): void =>
-      this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, (error) => {
-        writes.shift();
-        writes.at(0)?.();
-        callback(error);
-      });
+      this.disk.replaceFile(
+        this.configPath(kind),
+        Buffer.from(text, 'latin1'),
+        PRIVATE_FILE_MODE,
+        (error) => {
+          writes.shift();
+          writes.at(0)?.();
+          callback(error);
+        },
+      );
     if (writes.push(write) === 1) write();
   }
 
@@ -53,7 +58,8 @@ export class ServerFiles {
   /** Changes a file, if it exists. @throws the system's error */
   rewrite(path: string, change: (text: string) => string): void {
     const text = this.textOf(path);
-    if (text !== null) this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE);
+    if (text !== null)
+      this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE_FILE_MODE);
   }
 
   /** As {@link rewrite}, for the files of {@link voterPaths}. */

@@ -9,12 +9,12 @@ import { dirname, join } from 'node:path';
 import type { Platform } from '../../base/platform/platform.js';
 import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { DATASET_DIRECTIVE } from '../../instance/administration/served-dataset.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { textIn, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
 import { RETRY_MS } from '../times.js';
 
 const KNOWN_FILE = 'known-files.txt';
-const PRIVATE = 0o600;
 /** A snapshot begins with the time of its creation, and its other fields. */
 const HEAD_BYTES = 4096;
 
@@ -62,7 +62,7 @@ export class ForeignFiles {
       disk.replaceFileSync(
         listPath,
         Buffer.from(others.map(({ fingerprint }) => `${fingerprint}\n`).join('')),
-        PRIVATE,
+        PRIVATE_FILE_MODE,
       );
     return true;
   }

@@ -1,12 +1,12 @@
 /** Keeps the logins of an imported configuration in the directory of `vedette up --dir`. The members' own files may have only hashes. */
 import * as v from 'valibot';
 import type { Disk } from '../../../base/platform/platform.js';
+import { PRIVATE_FILE_MODE } from '../../../base/platform/storage.js';
 import { LabError } from '../../topologies/errors.js';
 import type { Access } from '../../topologies/imported/access.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 
 const FILE = 'imported.json';
-const PRIVATE_MODE = 0o600;
 const optionalText = v.optional(v.string());
 const KEPT = v.pipe(
   v.string(),
@@ -30,7 +30,7 @@ export function keepImport(
   const path = `${directory}/${name}-${FILE}`;
   if (imported !== null) {
     const { digest, access } = imported;
-    disk.replaceFileSync(path, Buffer.from(JSON.stringify({ digest, access })), PRIVATE_MODE);
+    disk.replaceFileSync(path, Buffer.from(JSON.stringify({ digest, access })), PRIVATE_FILE_MODE);
   } else if (disk.statusSync(path) !== null) disk.unlinkSync(path);
 }
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import type { Spool } from '../storage.js';
+import { PRIVATE_FILE_MODE, type Spool } from '../storage.js';
 
 const BLOCK_BYTES = 256 * 1024;
 const GZIP_MAGIC = 0x1f8b;
@@ -14,7 +14,7 @@ const GZIP_MAGIC = 0x1f8b;
 /** The temporary file has no name, so it goes with this process, however that ends. */
 export async function spool(path: string): Promise<Spool> {
   const temporary = join(tmpdir(), `vedette-input-${randomUUID()}`);
-  const file = await open(temporary, 'wx+', 0o600);
+  const file = await open(temporary, 'wx+', PRIVATE_FILE_MODE);
   await unlink(temporary);
   const hash = createHash('sha256');
   for await (const chunk of (path === '-'
