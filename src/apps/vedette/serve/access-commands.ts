@@ -45,13 +45,28 @@ function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {
 /** @throws ServeError */
 export async function rotateSecret(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
   await checkRelease(access, member);
-  await access.ask(member, 'rotate-secret');
+  await beginRotation(access, member);
   await untilReport(
     access,
     member,
     ({ access: own }) => own?.isChangingSecret === false && own.appliedKeyring === own.keyring,
   );
   screen.line("Rotated the members' secret. The previous one is no longer accepted.");
+}
+
+/** A running rotation does not replace this one, because its new secret may have leaked already. @throws ServeError */
+async function beginRotation(access: MemberAccess, member: MemberName): Promise<void> {
+  for (;;) {
+    const before = await untilReport(access, member, ({ access: own }) => own?.isChangingSecret === false);
+    try {
+      await access.ask(member, 'rotate-secret');
+      return;
+    } catch (error) {
+      if (!(error instanceof ServeError) || error.code !== 'REFUSED') throw error;
+      // The group may have begun another rotation between the report and the command.
+      if ((await access.ask(member)).access?.keyring === before.access?.keyring) throw error;
+    }
+  }
 }
 
 /** @throws ServeError */
