@@ -28,7 +28,7 @@ export const passwordOption: OptionReader<Password> = {
     typeof given === 'string' || typeof given === 'function' ? (given as Password) : undefined,
 };
 
-/** Converts text to credentials in UTF-8. The property `fallback` of a function is the former password at the start. */
+/** Converts text to credentials in UTF-8. */
 export function credentialsFromText(
   username: string | undefined,
   password: Password | undefined,
@@ -41,16 +41,13 @@ export function credentialsFromText(
   };
   if (typeof password === 'string') return { ...rest, password: bytesFromText(password) };
   let present: string | undefined;
-  let former =
-    'fallback' in password && typeof password.fallback === 'string'
-      ? bytesFromText(password.fallback)
-      : undefined;
+  let former: string | undefined;
   return {
     ...rest,
     get password() {
       const text = password();
       const bytes = text === undefined ? present : bytesFromText(text);
-      if (bytes !== present) [former, present] = [present ?? former, bytes];
+      if (bytes !== present) [former, present] = [present, bytes];
       return present;
     },
     get formerPassword() {

@@ -8,7 +8,9 @@
  *   Requests prove the password itself, and keyrings count the retired ones.
  *   Reports have the identity of the dataset and the signs of other data, and members remember the generations of each other's volumes. The admin commands of a take-over are gone.
  *   A proxy may log in as an ACL user, in its requests and its tunnels.
+ *   Tools and proxies send the version too. A report has one record for each server, as in the model.
  *
+ * Each protocol keeps what only version 6 needs in a file `version-6.ts`. Decisions that depend on a peer's version call {@link isVersion6}.
  * test/unit/failover/protocol-version.test.ts fails when a message changes, so that no change passes without a decision.
  */
 export const PROTOCOL_VERSION = 7;
@@ -24,10 +26,14 @@ export function impliedVersion(couldBeVersion6: boolean): number {
   return couldBeVersion6 ? 6 : 5;
 }
 
+export function isVersion6({ protocol }: { readonly protocol: number }): boolean {
+  return protocol === 6;
+}
+
 /** Null for a supported version. Otherwise the end of a sentence about the peer, with the upgrade step. */
 export function versionRefusal(version: number): string | null {
   if (version >= MIN_PROTOCOL_VERSION && version <= MAX_PROTOCOL_VERSION) return null;
   const release =
     version < MIN_PROTOCOL_VERSION ? `0.${MIN_PROTOCOL_VERSION - 1} or earlier` : `0.${version}`;
-  return `runs Vedette ${release}, which cannot share a running group with 0.${PROTOCOL_VERSION}. ${UPGRADE_STEP}`;
+  return `runs Vedette ${release}, which does not work with 0.${PROTOCOL_VERSION}. ${UPGRADE_STEP}`;
 }

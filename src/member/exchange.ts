@@ -2,7 +2,6 @@
 import { ClientConnection } from '../client/connection.js';
 import { ReplyError } from '../client/reply.js';
 import { isError } from '../base/platform/is-error.js';
-import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { Administrator } from './access/administrator.js';
 import { FileUsers } from './access/file-users.js';
@@ -119,7 +118,6 @@ export class Exchange {
     const wantsSlowLog =
       wantsLedger && receiver !== undefined && !settings.list.witnesses.includes(settings.self);
     return {
-      protocol: PROTOCOL_VERSION,
       groupToken: group === null ? null : users.peerToken,
       groupId: group?.id,
       ...passwords.ownLogin,
@@ -267,7 +265,6 @@ export class Exchange {
       (request.keyring === undefined || request.keyring.stamp !== stampOf(machine.platform.hash, keyring));
     return {
       stamp: this.stampFor(sender?.name, isProxy ? 'routing' : 'report'),
-      streams: subscribes && true,
       routing: isProxy ? this.publisher.routing : undefined,
       secret: getsSecret ? keyring.secret : null,
       keyring: lacksKeyring ? keyring : undefined,

@@ -31,15 +31,8 @@ import { Notes } from './notes.js';
 import { clusterSeeds, createGroupProxy, failuresTo, tellSlowServers } from './components/proxy.js';
 import { waitsOf } from './peers/proxy-latencies.js';
 import { Peers } from './peers/peers.js';
-import { polledRouting } from './peers/polling-peers.js';
 import type { PeerRequest } from './peers/protocol.js';
-import {
-  DEFAULT_DOWN_AFTER_MS,
-  FAILOVER_MARGIN_MS,
-  HEARTBEAT_MS,
-  ISOLATED_PROXY_MS,
-  RESUBSCRIBE_DELAY_MS,
-} from './times.js';
+import { FAILOVER_MARGIN_MS, HEARTBEAT_MS, ISOLATED_PROXY_MS, RESUBSCRIBE_DELAY_MS } from './times.js';
 
 /** No connection uses it, because the proxy asks no server before it has a keyring. */
 const NO_KEYRING = { secret: '', other: null };
@@ -254,9 +247,10 @@ export class Front {
     const isNewGroup = this.followKeyrings(this.acceptedKeyrings(contacts));
     const sources = [...contacts.values()].flatMap((contact) =>
       contact.kind === 'answered' &&
+      contact.routing !== undefined &&
       this.keyring !== null &&
       this.keyringIn(contact)?.origin === this.keyring.origin
-        ? [{ report: contact.report, routing: contact.routing ?? polledRouting(contact.report) }]
+        ? [{ report: contact.report, routing: contact.routing }]
         : [],
     );
     if (sources.length > 0)
@@ -313,8 +307,7 @@ export class Front {
 
   private judgeReadiness(routings: readonly Routing[]): void {
     const graceMs = routings.reduce(
-      (longestMs, { downAfterMs = DEFAULT_DOWN_AFTER_MS }) =>
-        Math.max(longestMs, downAfterMs + FAILOVER_MARGIN_MS),
+      (longestMs, { downAfterMs }) => Math.max(longestMs, downAfterMs + FAILOVER_MARGIN_MS),
       ISOLATED_PROXY_MS,
     );
     const serves = this.proxy.isReady;

@@ -77,11 +77,9 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
         ? 'retired'
         : status.phase,
     isLeaving: status.isLeaving,
-    notes: parts.notes.texts,
     typedNotes: notes,
     access: accessReport(parts),
     changedSettings: parts.ledger.changedSettings,
-    hasObserverUser: true,
     backup: status.backup,
     slowLogSerial: parts.exchange.slowLog.serial || undefined,
     isReady: status.isReady,

@@ -333,7 +333,7 @@ export class Member {
       this.admitter.close();
       this.schedule.close();
       this.peers.watch([]);
-      this.ledger.close(() => this.onEnd(error));
+      this.onEnd(error);
     };
     this.servers.stop(finish);
   }

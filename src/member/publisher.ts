@@ -26,7 +26,7 @@ export class Publisher {
    * @param answerState all else that the answers to members depend on
    */
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
-    const { backup, notes, reachedRuns, addresses, servers, ...rest } = report;
+    const { backup, reachedRuns, addresses, servers, ...rest } = report;
     const urgent = [
       // The ledger's digest covers the contents of the files, which can be long.
       { ...rest, typedNotes: undefined, access: { ...rest.access, files: rest.access?.files?.length } },
@@ -36,7 +36,6 @@ export class Publisher {
     // These change often, or at all members together.
     const batched = JSON.stringify([
       backup,
-      notes,
       reachedRuns,
       addresses,
       report.typedNotes,
@@ -89,7 +88,7 @@ function urgentPartOf(report: ServerReport): object {
   return {
     ...report,
     view: view && { ...view, offset: 0 },
-    fitness: fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state])),
+    fitness: fitness?.links.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state])),
     typedNotes: undefined,
     silenceLimitMs: undefined,
     usedBytes: undefined,

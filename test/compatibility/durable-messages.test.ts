@@ -40,12 +40,14 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     if (!isRefused)
       test('answers', () => {
         for (const text of Object.values(answers)) {
+          // No supported release reads `formerId`.
+          const { formerId: _formerId, ...fields } = JSON.parse(text) as { formerId?: unknown };
           // These two fields are false if they are missing.
           expect({
             wasBehind: false,
             isIncumbent: false,
             ...JSON.parse(formatAnswer(parseAnswer(text)!)),
-          }).toMatchObject(JSON.parse(text) as object);
+          }).toMatchObject(fields);
         }
       });
 
@@ -104,12 +106,15 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       return replica;
     }
 
-    test('tells its former id in the field that they read, and follows their master', () => {
+    test('names its former id, and follows their master', () => {
       const replica = upgraded();
       const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica))) as object;
-      expect(introduction).toMatchObject({ formerId: replicaAddress.id, record: records.at(-1) });
-      // A replica has the id of its master only after the introductions.
-      expect([...Object.keys(introduction), 'masterId']).toEqual(
+      expect(introduction).toMatchObject({
+        formerIds: expect.arrayContaining([replicaAddress.id]),
+        record: records.at(-1),
+      });
+      // A replica has the id of its master only after the introductions. No supported release reads `formerId`.
+      expect([...Object.keys(introduction), 'masterId', 'formerId']).toEqual(
         expect.arrayContaining(Object.keys(JSON.parse(answers.replica) as object)),
       );
       replica.send({ kind: 'master-introduced', master });

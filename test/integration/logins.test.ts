@@ -69,19 +69,11 @@ describe('the source of a password', () => {
     ).toBe('redis');
   });
 
-  test('the first line of a file counts, and the proxy also tries all lines as one', () => {
+  test('the first line of a file is the password', () => {
     const passwordFile = fileWith('lines', 'new\r\nold\n');
-    const tried = (triesWholeFiles: boolean) => {
-      const { server } = new LoginSource(machineWith({}), { passwordFile }, { triesWholeFiles }).watch(
-        SILENT,
-      );
-      const { password, formerPassword } = credentialsFromText(undefined, server.password);
-      return [password, formerPassword];
-    };
-    expect([tried(false), tried(true)]).toEqual([
-      ['new', undefined],
-      ['new', 'new\r\nold'],
-    ]);
+    const { server } = new LoginSource(machineWith({}), { passwordFile }).watch(SILENT);
+    const { password, formerPassword } = credentialsFromText(undefined, server.password);
+    expect([password, formerPassword]).toEqual(['new', undefined]);
   });
 
   test.each([
@@ -94,10 +86,7 @@ describe('the source of a password', () => {
     const file = readPasswordFile(machineWith({}).disk, fileWith('edited', text), {
       warning: (line) => lines.push(line),
     });
-    expect([file.passwords, lines]).toEqual([
-      passwords,
-      warnings.map((each) => expect.stringContaining(each)),
-    ]);
+    expect([file, lines]).toEqual([passwords, warnings.map((each) => expect.stringContaining(each))]);
   });
 
   test('a file in UTF-16 is refused', () => {

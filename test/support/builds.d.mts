@@ -1,1 +1,1 @@
-export function builtRelease(commit?: string): Promise<string>;
+export function builtRelease(): Promise<string>;

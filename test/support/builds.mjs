@@ -53,9 +53,9 @@ export async function buildCommit(commit, folder) {
   return build(commit, folder);
 }
 
-/** The folder of a release, by default the last one. It is built at the first call, and kept for later runs. */
-export async function builtRelease(name) {
-  const commit = await findCommit(name);
+/** The folder of the last release. It is built at the first call, and kept for later runs. */
+export async function builtRelease() {
+  const commit = await findCommit();
   // Not in node_modules/.cache: below node_modules, a release's bundler takes its sources for a library.
   const folder = join(ROOT, '.oracles', `vedette-${commit}`);
   if (existsSync(folder)) return folder;

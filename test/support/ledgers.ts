@@ -81,7 +81,7 @@ const MANY = { maxLength: 40, size: 'max' } as const;
 export const ledgersConverge = fc.property(
   fc.array(
     fc.tuple(
-      fc.constantFrom('set', 'delete', 'fetch', 'power', 'copy', 'restore', 'forget', 'stop', 'new disk'),
+      fc.constantFrom('set', 'delete', 'fetch', 'power', 'copy', 'restore', 'forget', 'new disk'),
       fc.nat(1),
       fc.constantFrom('x', 'y', 'z'),
     ),
@@ -100,7 +100,6 @@ export const ledgersConverge = fc.property(
       if (kind === 'forget')
         ledger.forget(Math.floor(platform.clock.nowMs()), (subject) => subject === `user ${user}`);
       if (kind === 'new disk') group.powerCycle(at, '');
-      if (kind === 'stop') ledger.close(() => undefined);
       if (kind === 'fetch' || kind === 'power') {
         group.fetch(at, 2);
         group.fetch(2, at);

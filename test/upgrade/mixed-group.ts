@@ -1,5 +1,4 @@
 /** A group in virtual time in which each member runs the code of this checkout, or the build of the last release. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
@@ -8,17 +7,10 @@ import { PASSWORD, ServedWorld, type ServedOptions } from '../simulator/serve/se
 import { builtRelease } from '../support/builds.mjs';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
 
-/** Without a commit it is that of the last release. */
-export async function worldOfRelease(commit?: string): Promise<typeof ServedWorld> {
-  const dist = join(await builtRelease(commit), 'dist');
-  // Only 0.5.0 has the simulator in apps/.
-  const module = ['simulator', 'apps/simulator']
-    .map((directory) => join(dist, directory, 'serve', 'served-world.js'))
-    .find(existsSync)!;
-  return ((await import(pathToFileURL(module).href)) as { ServedWorld: typeof ServedWorld }).ServedWorld;
-}
-
-const LastReleasedWorld = await worldOfRelease();
+const worldPath = join(await builtRelease(), 'dist', 'simulator', 'serve', 'served-world.js');
+export const { ServedWorld: ReleasedWorld } = (await import(pathToFileURL(worldPath).href)) as {
+  ServedWorld: typeof ServedWorld;
+};
 
 /** The machine of a released `--proxy-only`, through which the application writes. */
 const FRONT = 'front';
@@ -31,10 +23,7 @@ export class MixedGroup {
   private readonly writer: ServedClient;
 
   /** Forms the group with the release, and begins to write. */
-  constructor(
-    private readonly options: ServedOptions,
-    ReleasedWorld = LastReleasedWorld,
-  ) {
+  constructor(private readonly options: ServedOptions) {
     this.released = new ReleasedWorld({}, 'notice');
     const { current, released } = this;
     const { virtualWorld } = current;

@@ -1,12 +1,11 @@
-/** A member's own port for Sentinel clients, compared with the sentinels that members of 0.3.0 run. */
+/** A member's own port for Sentinel clients, compared with that of the last release. */
 import { expect, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
 import { PASSWORD, ServedWorld } from '../simulator/serve/served-world.js';
 import { addExternalReplica, eventsAt, sentinelCall, untilFollowing } from '../support/served-discovery.js';
 import { connect, formed, THREE, untilReady } from '../support/served-calls.js';
-import { MixedGroup, worldOfRelease } from './mixed-group.js';
+import { MixedGroup, ReleasedWorld } from './mixed-group.js';
 
-const World030 = await worldOfRelease('6676e4c5');
 const PORT = 26379;
 const CHANGING =
   /^(last-|info-refresh|role-reported-time|link-pending|runid|slave-repl-offset|config-epoch|durable-history-term)/;
@@ -23,7 +22,7 @@ function withoutChanging(reply: Reply): Reply {
   return reply.map((each, at) => (at % 2 === 1 && CHANGING.test(String(reply[at - 1])) ? '' : each));
 }
 
-test('gives the replies of 0.3.0', () => {
+test('gives the replies of the last release', () => {
   const lines = [
     ...[
       'MASTER',
@@ -70,7 +69,7 @@ test('gives the replies of 0.3.0', () => {
     'PUBLISH a b',
     'CLIENT SETNAME x',
   );
-  const [before, after] = [World030, ServedWorld].map((World) => {
+  const [before, after] = [ReleasedWorld, ServedWorld].map((World) => {
     const world = formed(THREE, new World());
     world.advance(11_000);
     const ask = connect(world, 'b', PORT);
@@ -80,21 +79,6 @@ test('gives the replies of 0.3.0', () => {
     return lines.map((line) => [line, textOf(ask(...line.split(' ')))]);
   });
   expect(after).toEqual(before);
-});
-
-test('a running group of 0.3.0 is refused, and keeps its data and its ids over a stop', () => {
-  const group = new MixedGroup(THREE, World030);
-  const id = group.ask('b', PORT, 'SENTINEL', 'MYID');
-  group.stop('b');
-  group.start('b', group.current);
-  group.until(() => group.current.notesOf('b').join().includes('runs Vedette 0.5 or earlier'));
-  group.untilWritten();
-  for (const host of 'bca') group.stop(host);
-  for (const host of 'abc') group.start(host, group.current);
-  group.untilReady();
-  expect(group.ask('b', PORT, 'SENTINEL', 'MYID')).toBe(id);
-  const numbers = group.ask('b', 6379, 'LLEN', 'numbers');
-  expect(numbers).toBeGreaterThanOrEqual(6);
 });
 
 test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one member is not upgraded', (host) => {
@@ -109,8 +93,8 @@ test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one member 
   group.expectAllWrites();
 });
 
-test('describes an external replica as 0.3.0 did', () => {
-  const [before, after] = [World030, ServedWorld].map((World) => {
+test('describes an external replica as the last release did', () => {
+  const [before, after] = [ReleasedWorld, ServedWorld].map((World) => {
     const world = formed(THREE, new World());
     addExternalReplica(world, 'x');
     world.advance(12_000);
@@ -152,8 +136,8 @@ const INTERIM_ROLE = /^-role-change \w+ \S+ a /;
 const LEADER_STEPS =
   /^\+(try-failover|elected|failover-|selected|promoted|switch-master|slave-reconf-\w+ slave x)/;
 
-test.each(Object.keys(FAULTS))('publishes the events of 0.3.0 for %s', (fault) => {
-  const [before, after] = [World030, ServedWorld].map((World) => {
+test.each(Object.keys(FAULTS))('publishes the events of the last release for %s', (fault) => {
+  const [before, after] = [ReleasedWorld, ServedWorld].map((World) => {
     const world = new World();
     for (const host of 'abc')
       world.start(host, { directives: host === 'c' ? ['replica-priority 0'] : [], ...THREE });

@@ -7,13 +7,13 @@ import type { Status } from '../../src/operations/monitoring/model/status.js';
 import { Survey } from '../../src/operations/monitoring/reading/survey.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../src/operations/monitoring/reading/member-target.js';
-import { decodeReport, encodeReport } from '../../src/member/peers/report-format.js';
+import { fromVersion6, toVersion6 } from '../../src/member/peers/version-6.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.mjs';
 import { THREE } from '../support/served-calls.js';
 import { MixedGroup } from './mixed-group.js';
 
-const CURRENT = { assess, Survey, targetOfMembers, decodeReport, encodeReport };
+const CURRENT = { assess, Survey, targetOfMembers, decodeReport: fromVersion6, encodeReport: toVersion6 };
 const RELEASED = {} as typeof CURRENT;
 for (const path of [
   'operations/monitoring/model/assess.js',
@@ -49,7 +49,10 @@ test.each([THREE, { members: ['a', 'b'], witnesses: ['c'] }])(
       if (host !== null) group.restart(host);
       group.current.advance(3000);
       expect(
-        (await statusesOf(group)).map(({ causes }) => causes),
+        // The last release syncs once a second by default, which this one advises against.
+        (await statusesOf(group)).map(({ causes }) =>
+          causes.filter(({ codes }) => host === group.hosts.at(-1) || codes.join() !== 'unsynced-writes'),
+        ),
         `after ${host}`,
       ).toEqual([[], []]);
     }

@@ -40,8 +40,6 @@ export const LOGIN_FLAGS: readonly (readonly [
 export interface Login<Secret extends Password = string> {
   readonly username: string | undefined;
   readonly password: Secret | undefined;
-  /** See {@link LoginRules.triesWholeFiles}. */
-  readonly wholeFile?: string;
 }
 
 export interface Logins<Secret extends Password = string> {
@@ -53,14 +51,11 @@ export interface Logins<Secret extends Password = string> {
 const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
 
 type Warnings = Pick<ChangeLog, 'warning'>;
-type FoundSecret = Omit<Login, 'username'>;
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
 export interface LoginRules {
   /** The variable that counts if both variables for the servers are set. */
   readonly preferred?: (typeof SERVER_VARIABLES)[number];
-  /** If the first line of a file is refused, all its lines are tried as one password, as in the proxy of 0.1.0. */
-  readonly triesWholeFiles?: boolean;
 }
 
 export class LoginSource {
@@ -87,35 +82,29 @@ export class LoginSource {
     if (paths.length === 0) return this.read(log);
     const files = { paths, name: 'password', read: () => this.read(log), unusable: PasswordFileError };
     const present = watchFiles(this.machine.disk, log, files);
-    const follow = (kind: keyof Logins): Login<Password> => {
-      const { username, wholeFile } = present()[kind];
-      const password = () => present()[kind].password;
-      return { username, password: Object.assign(password, { fallback: wholeFile }) };
-    };
+    const follow = (kind: keyof Logins): Login<Password> => ({
+      username: present()[kind].username,
+      password: () => present()[kind].password,
+    });
     return { server: follow('server'), sentinel: follow('sentinel') };
   }
 
   /** @throws PasswordFileError */
   read(log: Warnings): Logins {
     const { user, password, sentinelUser, sentinelPassword } = this.flags;
-    const { preferred = 'REDISCLI_AUTH', triesWholeFiles = false } = this.rules;
+    const { preferred = 'REDISCLI_AUTH' } = this.rules;
     const secretOf = (
       file: string | undefined,
       given: string | undefined,
       variables: readonly string[],
-    ): FoundSecret => {
-      if (file === undefined) return { password: givenSecret(this.machine, given, variables) };
-      const { passwords, wholeText } = readPasswordFile(this.machine.disk, file, log);
-      const [first = ''] = passwords;
-      return triesWholeFiles && wholeText !== first
-        ? { password: first, wholeFile: wholeText }
-        : { password: first };
-    };
+    ): string | undefined =>
+      file === undefined
+        ? givenSecret(this.machine, given, variables)
+        : (readPasswordFile(this.machine.disk, file, log).at(0) ?? '');
     const serverSecret = secretOf(this.serverFile, password, [preferred, ...SERVER_VARIABLES]);
     const sentinelSecret = secretOf(this.sentinelFile, sentinelPassword, ['VEDETTE_SENTINEL_PASSWORD']);
     const server = loginOf(user, serverSecret);
-    if (sentinelSecret.password !== undefined)
-      return { server, sentinel: loginOf(sentinelUser, sentinelSecret) };
+    if (sentinelSecret !== undefined) return { server, sentinel: loginOf(sentinelUser, sentinelSecret) };
     return { server, sentinel: sentinelUser === undefined ? server : loginOf(sentinelUser, serverSecret) };
   }
 }
@@ -152,7 +141,7 @@ export function readSecrets(
   given: string | undefined,
   variables: readonly string[],
 ): readonly string[] {
-  if (file !== undefined) return readPasswordFile(machine.disk, file, log).passwords;
+  if (file !== undefined) return readPasswordFile(machine.disk, file, log);
   const secret = givenSecret(machine, given, variables) ?? '';
   return secret === '' ? [] : [secret];
 }
@@ -166,8 +155,6 @@ function givenSecret(
 }
 
 /** An empty password is a login only with a name: that of a user with `nopass`. */
-function loginOf(username: string | undefined, secret: FoundSecret): Login {
-  return secret.password === '' && username === undefined
-    ? { username, password: undefined }
-    : { username, ...secret };
+function loginOf(username: string | undefined, password: string | undefined): Login {
+  return { username, password: password === '' && username === undefined ? undefined : password };
 }

@@ -10,12 +10,6 @@ export class PasswordFileError extends Error {
   override readonly name = 'PasswordFileError';
 }
 
-export interface PasswordFile {
-  readonly passwords: readonly string[];
-  /** All lines as one text, which 0.1.0 took for the password. */
-  readonly wholeText: string;
-}
-
 const COMMENT = /^\s*(#|\/\/|;)/;
 
 /**
@@ -26,7 +20,7 @@ export function readPasswordFile(
   disk: Pick<Disk, 'readFileSync'>,
   path: string,
   log: Pick<Logger, 'warning'>,
-): PasswordFile {
+): string[] {
   let bytes: Buffer;
   try {
     bytes = disk.readFileSync(path);
@@ -46,8 +40,5 @@ export function readPasswordFile(
     else if (password !== password.trim())
       log.warning(`${place} begins or ends with whitespace, which is part of the password.`);
   }
-  return {
-    passwords: lines.map(({ password }) => password),
-    wholeText: decodeEscaping(bytes.latin1Slice()).replace(/\r?\n$/, ''),
-  };
+  return lines.map(({ password }) => password);
 }

@@ -2,7 +2,7 @@
  * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
  * a replica and its master in the handshake. A reader ignores the fields that it does not know.
  */
-import { impliedVersion, PROTOCOL_VERSION } from '../protocol-version.js';
+import { PROTOCOL_VERSION } from '../protocol-version.js';
 import { readDeclaration, type Declaration } from './declaration.js';
 import {
   formatAddress,
@@ -23,6 +23,7 @@ import {
   type MemberId,
   type Term,
 } from './term.js';
+import { impliedAnswerVersion, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -122,11 +123,8 @@ export function formatAnswer(answer: GroupAnswer): string {
   return JSON.stringify({
     ...fields,
     protocol: PROTOCOL_VERSION,
-    // Version 6 refuses an answer without it.
-    rules: 2,
+    ...VERSION_6_ANSWER_FIELDS,
     promised: formatTerm(promised),
-    // 0.4.0 writes this field too. Without it, a server of 0.3.0 would reject each answer and give no reason.
-    formerId: answer.formerIds.at(0) ?? null,
     ...writtenPlace(history, record),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
@@ -151,8 +149,7 @@ export function parseAnswer(text: string): ReceivedAnswer | null {
   if (!isAmount(offset) || !isAmount(boundForMs)) return null;
   if (record === null && fields.record !== null) return null;
   return {
-    // The answers of 0.3.0 to 0.6.0 are alike.
-    protocol: isAmount(fields.protocol) ? fields.protocol : impliedVersion(fields.rules === 2),
+    protocol: isAmount(fields.protocol) ? fields.protocol : impliedAnswerVersion(fields),
     id,
     formerIds,
     inheritedIds: parseMemberIds(fields.inheritedIds),

@@ -121,7 +121,7 @@ export function formatRecord(record: GroupRecord): string {
   });
 }
 
-/** All of rules 3 is in one field, which 0.3.0 ignores. That release would read a 3 in the record's own `rules` as 1. */
+/** All of rules 3 is in one field. The record's own `rules` is never 3. */
 function writtenList(record: GroupRecord): object | undefined {
   const voters = Object.fromEntries(allMembers(record).map(({ id, name }) => [id, name]));
   return record.list && { rules: 3, ...record.list, voters };

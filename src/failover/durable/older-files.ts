@@ -18,7 +18,7 @@ export interface OlderState {
   readonly termStarts?: readonly TermStart[];
 }
 
-/** The fields that 0.3.0 needs to read a file of this one. */
+/** The fields without which no release reads a group file. */
 export function olderStateAt(recordOffset: number): OlderState {
   return { recordOffset, loggedFromOffset: null };
 }

@@ -2,11 +2,12 @@
  * This server as a voter in a durable group. It stops acknowledging earlier masters, saves that promise, and only then
  * tells the candidate how much of the stream it has.
  */
-import { impliedVersion, PROTOCOL_VERSION } from '../protocol-version.js';
+import { PROTOCOL_VERSION } from '../protocol-version.js';
 import type { GroupAnswer } from './answer.js';
 import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './group-record.js';
 import type { Step } from './steps.js';
 import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
+import { impliedVoteVersion } from './version-6.js';
 import type { VoterState } from './voter-state.js';
 
 export interface VoteRequest {
@@ -27,7 +28,7 @@ export function formatVoteRequest({ term, leading, syncedOffset, port }: VoteReq
   return [formatTerm(term), 'PROTOCOL', String(PROTOCOL_VERSION), ...sender];
 }
 
-/** Null for an invalid term. 0.3.0 to 0.6.0 send `RULES 2` in place of the version, and ignore both words. */
+/** Null for an invalid term. */
 export function parseVoteRequest([text, label, version, option, value = '', detail, offset = '']: readonly (
   string | undefined
 )[]): (VoteRequest & { readonly protocol: number }) | null {
@@ -35,7 +36,7 @@ export function parseVoteRequest([text, label, version, option, value = '', deta
   const leading = option === 'LEADING' ? parseRecord(value) : null;
   const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
   const syncedOffset = detail === 'SYNCED' && /^\d{1,16}$/.test(offset) ? Number(offset) : undefined;
-  const protocol = label === 'PROTOCOL' ? Number(version) || 0 : impliedVersion(label === 'RULES');
+  const protocol = label === 'PROTOCOL' ? Number(version) || 0 : impliedVoteVersion(label);
   return term && { term, leading, syncedOffset, port, protocol };
 }
 

@@ -13,7 +13,7 @@ import { changesFields, positionShape, type Position } from './changes.js';
 export const CHANGES_FILE = 'changes.json';
 
 export interface ChangesLine {
-  /** With the last positions of the member's runs. They stand in this object because 0.3.0 then drops them at its first change. */
+  /** With the last positions of the member's runs. */
   readonly changes: ChangeSnapshot & { readonly runs?: readonly Position[] };
   /** This copy has once had all acknowledged changes. One on a new disk must not stand in for the lost one before that. */
   readonly isInformed: boolean;

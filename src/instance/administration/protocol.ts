@@ -6,7 +6,6 @@
  * - `MEMBER PING ""` is the heartbeat while the server is idle, and replies {@link SERVER_IDLE} if it still is.
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
  * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
- * - `MEMBER VIEW ms` and `MEMBER WAIT revision` are the polls of a member of 0.4.0, which restarts its server from an upgraded package.
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER REWRITES defer|allow` lets the servers of one machine take turns with automatic rewrites of the AOF.
@@ -58,13 +57,11 @@ export interface Instruction {
 
 export interface ServerStatus {
   readonly runId: string;
-  /** Always 0. A member of 0.4.0 accepts no status without it. */
-  readonly revision: number;
   /** The digest of the last ledger. */
   readonly digest: string;
   /** The server has the member's changes up to here. */
   readonly position?: Position;
-  /** `AccessGate.closing`, under the name that released members read. */
+  /** `AccessGate.closing` */
   readonly doubt: number;
   readonly isMaster: boolean;
   /** The number of the next batch, if commands wait for it. */
@@ -121,7 +118,6 @@ export const instructionShape: Shape<Instruction> = v.object({
 
 export const statusShape: Shape<ServerStatus> = v.object({
   runId: text,
-  revision: count,
   digest: text,
   position: v.optional(positionShape),
   doubt: count,

@@ -47,11 +47,12 @@ import { quarantineRefusal } from './quarantine.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
 import { ServedDataset } from './served-dataset.js';
 import { takeOver, takeoverShape } from './takeover.js';
-import { MEMBER_TIMEOUT_MS, POLL_DELAY_MS, STANDSTILL_MS } from './times.js';
+import { MEMBER_TIMEOUT_MS, STANDSTILL_MS } from './times.js';
+import { withVersion6Fields } from './version-6.js';
 
 const lineShape = v.object(changesLineFields);
 
-/** A member of an earlier release may start a server of this one, and would never confirm it. Only later members have this rule. */
+/** Whether a member has written this configuration: only it defines a user with this rule. */
 export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
   return userLines.some(
     ({ words }) => words[1] === `${OWN_USER_PREFIX}member` && words.includes(`+${MEMBER_COMMAND}`),
@@ -212,10 +213,6 @@ export class ServedServer implements Administration {
       this.channel.attach(client);
       return this.view.answer(client);
     }
-    if (request.isWord(1, 'view') || request.isWord(1, 'wait')) {
-      this.delayPoll(client);
-      return request.isWord(1, 'view') ? this.view.answer(client) : reply.ok();
-    }
     if (request.isWord(1, 'announced')) {
       this.replication.misdirectedClients.onSentinelSwitched();
       return reply.ok();
@@ -246,7 +243,7 @@ export class ServedServer implements Administration {
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
-    else reply.bulk(bytesFromText(JSON.stringify(this.follow(instruction, this.values))));
+    else reply.bulk(bytesFromText(JSON.stringify(withVersion6Fields(this.follow(instruction, this.values)))));
   }
 
   private takeBusyNotice({ reply }: Client, json: string): void {
@@ -295,10 +292,6 @@ export class ServedServer implements Administration {
     else reply.bulk(bytesFromText(JSON.stringify(values.changes.all())));
   }
 
-  private delayPoll(client: Client): void {
-    this.server.platform.timers.after(POLL_DELAY_MS, client.holdReplies());
-  }
-
   private follow(instruction: Instruction, values: GroupValues): ServerStatus {
     const { server, gate, batches } = this;
     const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
@@ -315,7 +308,6 @@ export class ServedServer implements Administration {
     this.channel.noteRead('status');
     return {
       runId: server.runId,
-      revision: 0,
       digest: this.digest,
       position: this.position,
       doubt: gate.closing,

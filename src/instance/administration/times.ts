@@ -2,8 +2,6 @@
 
 /** A member that has missed its heartbeats for this time hangs. */
 export const MEMBER_TIMEOUT_MS = 3000;
-/** A member of 0.4.0 polls again as soon as it has a reply, so each reply is delayed by this time. */
-export const POLL_DELAY_MS = 100;
 /** A member or a replica that works has reacted after this time. Then the server helps itself. */
 export const REACTION_MS = 1000;
 /** A replica that has stood still for longer may have missed a change, because the others wait two seconds for it. */

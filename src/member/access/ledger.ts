@@ -58,7 +58,6 @@ export class Ledger {
   private saved: Saved;
   private syncedDigest = '';
   private writer: 'idle' | 'writing' | 'writing-again' = 'idle';
-  private onClosed: (() => void) | null = null;
 
   /** @throws ServeError */
   constructor(
@@ -165,19 +164,6 @@ export class Ledger {
     if (list.length < old.length) this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
   }
 
-  /** Leaves a file of one line, which 0.3.0 can open too. A disk that fails or hangs does not prevent the stop. */
-  close(done: () => void): void {
-    if (!this.file.hasAppendedLines) return done();
-    const finish = (): void => {
-      limit.cancel();
-      this.onClosed = null;
-      done();
-    };
-    const limit = this.platform.timers.after(RETRY_MS, finish);
-    this.onClosed = finish;
-    this.save();
-  }
-
   private get state(): Saved {
     const { position, passwords, files } = this;
     return { position, passwords, files, cursors: new Map(this.cursors) };
@@ -214,10 +200,9 @@ export class Ledger {
       this.onChange();
       if (this.writer === 'writing-again') return this.write();
       this.writer = 'idle';
-      this.onClosed?.();
     };
     const cursors = [...state.cursors];
-    const news = this.onClosed === null && file.mayAppend ? this.log.after(saved.position.sequence) : null;
+    const news = file.mayAppend ? this.log.after(saved.position.sequence) : null;
     if (news?.isPartial !== true)
       return file.rewrite(
         { changes: { runs, ...this.log.snapshot() }, isInformed, passwords, files, cursors },

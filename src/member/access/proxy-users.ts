@@ -30,14 +30,10 @@ export function isGroupUser(
 }
 
 /** The answer for a proxy that has the group's password, reduced to the topology. Its keyring only names the group. */
-export function withoutSecrets(
-  { report, stamp, streams, routing }: PeerAnswer,
-  { origin }: Keyring,
-): PeerAnswer {
+export function withoutSecrets({ report, stamp, routing }: PeerAnswer, { origin }: Keyring): PeerAnswer {
   return {
     report: topologyIn(report),
     stamp,
-    streams,
     routing: routing && { ...routing, passwordHashes: [] },
     secret: NO_SECRET,
     keyring: { origin, serial: 0, step: 'settled', secret: NO_SECRET, other: null, names: [] },
@@ -55,8 +51,7 @@ function topologyIn(report: Report): Report {
     signs: undefined,
     group: report.group && { ...report.group, signs: report.group.signs && [] },
     trouble: undefined,
-    notes: [],
-    typedNotes: undefined,
+    typedNotes: [],
     servers: report.servers.map(({ name, shard, view, hasData, isReady, isInDoubt }) => {
       return { name, shard, view, hasData, isReady, isInDoubt, appliedLedger: null };
     }),

@@ -1,6 +1,7 @@
 /** Changes the secret of the members (keyring.ts): when one has left, when a password is retired, and at the operator's order. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { isVersion6 } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import { mayHaveVote } from '../decisions/departure.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -10,11 +11,8 @@ import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { hostsIn } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { protocolOf } from '../model/report.js';
 import type { Deadlines } from '../model/schedule.js';
 import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';
-
-const FIRST_VERSION_WITH_RETIREMENTS = 7;
 
 export class SecretController {
   private readonly conditions: ConditionTimer<'majority'>;
@@ -80,7 +78,7 @@ export class SecretController {
     const agreed = groupView.agreementOn(groupView.list);
     const left = keyring.names.filter((name) => !names.includes(name));
     const isDue =
-      agreed?.every(({ isReady, access }) => isReady && access !== undefined) === true &&
+      agreed?.every(({ isReady }) => isReady) === true &&
       left.every(
         (name) => groupView.reportOf(name) === undefined && !mayHaveVote(groupView, groupView.list, name),
       );
@@ -118,12 +116,7 @@ export class SecretController {
 function leadsRetirements(groupView: GroupView): boolean {
   const { own, all, hasMajority, hasAskedAll } = groupView;
   const first = membersIn(groupView).find((name) => groupView.reportOf(name)?.phase === 'running');
-  return (
-    first === own.name &&
-    hasMajority &&
-    hasAskedAll &&
-    all.every((report) => protocolOf(report) >= FIRST_VERSION_WITH_RETIREMENTS)
-  );
+  return first === own.name && hasMajority && hasAskedAll && !all.some(isVersion6);
 }
 
 /** The members of a shard that is leaving still have data to hand over. */

@@ -78,7 +78,7 @@ export class KnownAddresses {
   private borrow(host: string, contacts: Contacts): void {
     const [, found = []] =
       [...contacts.values()]
-        .flatMap((contact) => (contact.kind === 'answered' ? (contact.report.addresses ?? []) : []))
+        .flatMap((contact) => (contact.kind === 'answered' ? contact.report.addresses : []))
         .find(([name]) => name === host) ?? [];
     if (found.length === 0 || !found.every(isNumericAddress)) return;
     this.addresses.byName.set(host, found);

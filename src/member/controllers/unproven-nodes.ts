@@ -1,11 +1,9 @@
 /** The nodes of protocol version 6 cannot prove the secret on the cluster bus. So it demands no proof while such a member runs. */
+import { isVersion6 } from '../../failover/protocol-version.js';
 import type { Contacts } from '../model/contact.js';
 import type { MemberName } from '../model/member-list.js';
-import { protocolOf } from '../model/report.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import { UNPROVEN_NODE_GRACE_MS } from '../times.js';
-
-const FIRST_VERSION_WITH_PROOF = 7;
 
 export class UnprovenNodes {
   /** The members of version 6, each with the time since which it has not answered. */
@@ -18,7 +16,7 @@ export class UnprovenNodes {
     const { members, deadlines } = this;
     for (const [name, contact] of contacts) {
       if (contact.kind !== 'answered' || contact.report.group?.id !== groupId) continue;
-      if (protocolOf(contact.report) < FIRST_VERSION_WITH_PROOF) members.set(name, null);
+      if (isVersion6(contact.report)) members.set(name, null);
       else members.delete(name);
     }
     for (const [name, silentSinceMs] of members) {

@@ -280,7 +280,7 @@ function answersIn(contacts: Contacts): Report[] {
 }
 
 function reachedRun(other: Report, own: Report): string | undefined {
-  return other.reachedRuns?.find(({ name }) => name === own.name)?.runId;
+  return other.reachedRuns.find(({ name }) => name === own.name)?.runId;
 }
 
 function overlap(a: MemberList, b: MemberList): boolean {

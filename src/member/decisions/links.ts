@@ -46,7 +46,7 @@ export class Links {
     const limitMs = this.inboundDelayMs(master) / CLEAR_LINK_FACTOR;
     const isSound = (from: MemberName, to: MemberName): boolean => {
       const { state = 'up', delayMs = 0 } = this.link(from, to) ?? {};
-      return this.serverOf(from)?.fitness?.links !== undefined && state === 'up' && delayMs <= limitMs;
+      return this.serverOf(from)?.fitness !== undefined && state === 'up' && delayMs <= limitMs;
     };
     const quorum = this.voters.filter(
       (each) => each !== master && isSound(each, candidate) && isSound(candidate, each),
@@ -72,7 +72,7 @@ export class Links {
   }
 
   private link(from: MemberName, to: MemberName): LinkReport | undefined {
-    return this.serverOf(from)?.fitness?.links?.find(({ name }) => name === to);
+    return this.serverOf(from)?.fitness?.links.find(({ name }) => name === to);
   }
 
   private faultMs(from: MemberName, to: MemberName): number {

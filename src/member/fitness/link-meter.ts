@@ -34,9 +34,8 @@ export class LinkMeter {
       this.runIds.delete(name);
     }
     for (const name of peers) {
-      const { fitness, view = null } = shard.serverOf(name) ?? {};
-      // A server of 0.4.0 answers no probes.
-      if (fitness?.links === undefined || view === null) continue;
+      const view = shard.serverOf(name)?.view ?? null;
+      if (view === null) continue;
       if (!probes.has(name)) this.add(name);
       else if (view.runId !== this.runIds.get(name)) probes.get(name)?.restartTimeout();
       this.runIds.set(name, view.runId);

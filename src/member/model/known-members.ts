@@ -5,7 +5,7 @@ import type { Report } from './report.js';
 
 /** The members to ask after this one. A wrong list lacks some with which it has worked. A copy under a new name never worked with those. */
 export function namesKnownTo(report: Report): MemberName[] {
-  const { name, list, group, agreedNames = [], reachedRuns = [] } = report;
+  const { name, list, group, agreedNames = [], reachedRuns } = report;
   // A new member also works with the one that it replaces.
   const reached = isActive(report) ? reachedRuns.map((run) => run.name) : [];
   const ofShards = group?.layout?.shards.flatMap(hostsOf) ?? [];
@@ -27,7 +27,7 @@ export function isActive({ phase, group }: Report): boolean {
 /** The list that most members have. Among equals it is the one on which they last agreed, or else the best fit to those that answer. */
 export function usualList(reports: readonly Report[]): MemberList | undefined {
   const answering = [
-    ...new Set(reports.flatMap((report) => [report, ...(report.reachedRuns ?? [])]).map(({ name }) => name)),
+    ...new Set(reports.flatMap((report) => [report, ...report.reachedRuns]).map(({ name }) => name)),
   ];
   const holders = (list: MemberList): number =>
     reports.filter((each) => describeList(each.list) === describeList(list)).length;

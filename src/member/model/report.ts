@@ -1,11 +1,10 @@
 /**
  * The description that a member gives of itself and of its servers. All decisions of a member rest on these reports.
- * All names in them are those of members. peers/report-format.ts has the format in which they are sent.
+ * All names in them are those of members.
  */
 import * as v from 'valibot';
 import { quarantinedCallShape } from '../../instance/administration/protocol.js';
 import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait.js';
-import { impliedVersion } from '../../failover/protocol-version.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from './overload.js';
 import { STALL_OUTCOMES, type StallReport } from './stall.js';
 import { count, hex, type Shape, type Shaped } from '../../base/platform/json-shapes.js';
@@ -21,7 +20,7 @@ import {
 } from './layout.js';
 import { memberName } from './member-list.js';
 import { machineMemoryShape } from './memory-budget.js';
-import { noteShape, type Note } from './note-kinds.js';
+import { noteShape, wordsOf, type Note } from './note-kinds.js';
 
 export type { Layout, Shard } from './layout.js';
 
@@ -41,7 +40,7 @@ export const groupShape = v.object({
   size: v.object({
     /** `min-replicas-to-acknowledge` */
     acknowledgements: count,
-    /** The majority of the list. 0.4.0 accepts no report without it. */
+    /** The majority of the list. */
     quorum: count,
   }),
   layout: v.nullable(layoutShape),
@@ -88,7 +87,7 @@ export const serverViewShape = v.object({
       id: hex,
       /** The number that it owns. */
       slots: count,
-      /** The slots that its data have. Absent for a replica that is in sync, and in 0.5.0. */
+      /** The slots that its data have. Absent for a replica that is in sync. */
       ranges: v.optional(slotRangesShape),
       /** For such a replica: those that the cluster bus gives its master. */
       assignedRanges: v.optional(slotRangesShape),
@@ -98,7 +97,7 @@ export const serverViewShape = v.object({
   lostMaster: v.optional(v.picklist(['refused', 'silent'])),
   /** It has a vote, and all writes that it has acknowledged. */
   isWholeVoter: flag,
-  // The rest is only shown to Sentinel clients. Absent in 0.3.0.
+  // The rest is only shown to Sentinel clients.
   runId: v.optional(hex),
   priority: v.optional(count),
   isMasterMachineSilent: flag,
@@ -126,13 +125,11 @@ export type KnownReplica = Shaped<typeof knownReplicaShape>;
 /** The state of a member's port for Sentinel clients. */
 const sentinelViewShape = v.object({
   ...announcementShape.entries,
-  /** Absent in 0.3.0, whose members run a sentinel. */
-  id: v.optional(hex),
+  id: hex,
   /** The members whose server, and those whose port, it shows as up. */
   servers: names,
   sentinels: names,
-  /** Absent in 0.4.0. */
-  externalReplicas: v.optional(v.array(knownReplicaShape)),
+  externalReplicas: v.array(knownReplicaShape),
 });
 export type SentinelView = Shaped<typeof sentinelViewShape>;
 
@@ -202,21 +199,14 @@ export type LinkReport = Shaped<typeof linkShape>;
 /** The facts by which members compare their servers as masters (decisions/fitness.ts). */
 const fitnessShape = v.object({
   /** The usual wait for the CPU, an fsync, most replicas and lost packets, and the error of the clock; 0 if it is too short to matter. */
-  delaysMs: v.object({
-    cpu: count,
-    disk: count,
-    distance: count,
-    // 0.4.0 lacks these two.
-    link: v.fallback(count, 0),
-    clock: v.fallback(count, 0),
-  }),
+  delaysMs: v.object({ cpu: count, disk: count, distance: count, link: count, clock: count }),
   /** `replica-priority`; 0 if the server cannot take over, or only as a last resort. */
   priority: count,
   isInPreferredZone: v.boolean(),
   /** It has switched over for this reason, and gets the role back only by an election or a command. A later release may have more reasons. */
   yieldedFor: v.fallback(v.optional(v.picklist(WEAKNESSES)), undefined),
-  /** The links that have had a problem. Absent in 0.4.0. */
-  links: v.optional(v.array(linkShape)),
+  /** The links that have had a problem. */
+  links: v.array(linkShape),
   /** The group's time minus that of this machine, if it is known. */
   clockCorrectionMs: v.optional(v.pipe(v.number(), v.safeInteger())),
 });
@@ -251,7 +241,7 @@ const conditionFields = {
   trouble: v.optional(troubleShape),
   hasFailingDisk: flag,
   hasDamagedFiles: flag,
-  /** All that it waits for or objects to. Absent in 0.2.0. */
+  /** All that it waits for or objects to. */
   typedNotes: v.optional(v.array(noteShape)),
 };
 
@@ -267,11 +257,11 @@ export const serverReportShape = v.object({
   ...conditionFields,
   ...appliedLedgerFields,
   isFsyncOverdue: flag,
-  /** From a master: the memory that its data need, rounded up. Absent in 0.5.0. */
+  /** From a master: the memory that its data need, rounded up. */
   usedBytes: v.optional(count),
-  /** From a server that waits for its group: what `accept-loss` would continue with. Absent in 0.5.0. */
+  /** From a server that waits for its group: what `accept-loss` would continue with. */
   dataset: v.optional(v.object({ keyCount: count, lastWriteMs: v.optional(count) })),
-  /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a machine is not watched. */
+  /** For how long it lets its master's machine be silent. Absent with `--down-after`; such a machine is not watched. */
   silenceLimitMs: v.optional(count),
   /** The last command that has stalled the server, for some minutes. */
   stall: v.optional(stallShape),
@@ -281,33 +271,32 @@ export const serverReportShape = v.object({
   busyHeartbeat: v.optional(count),
   /** The calls that have stalled this server, and that all servers refuse. */
   quarantine: v.optional(v.array(quarantinedCallShape)),
-  /** Absent in 0.3.0. */
   fitness: v.optional(fitnessShape),
 });
 export type ServerReport = Shaped<typeof serverReportShape>;
 
 export const reportShape = v.object({
-  /** Read it with {@link protocolOf}. */
-  protocol: v.optional(count),
+  /** See failover/protocol-version.ts. */
+  protocol: count,
   name: memberName,
   /** Stays as long as the member's directory. */
   id: hex,
   /** New at each start. */
   runId: hex,
   /** The last addresses of the other members' hosts. */
-  addresses: v.optional(v.array(v.tuple([v.string(), v.array(v.string())]))),
+  addresses: v.array(v.tuple([v.string(), v.array(v.string())])),
   list: v.object({ names, witnesses: names, isCluster: v.boolean(), shardCount: v.optional(count) }),
-  /** The names of the last list on which all its members have agreed. Absent at a new member, and in 0.2.0. */
+  /** The names of the last list on which all its members have agreed. Absent at a new member. */
   agreedNames: v.optional(names),
   /** The name that the directory had, if it was copied or moved. */
   formerName: v.optional(memberName),
-  /** The runs that answer this member under these names. Absent in 0.2.0. */
-  reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
+  /** The runs that answer this member under these names. */
+  reachedRuns: v.array(v.object({ name: memberName, runId: hex })),
   zone: v.string(),
   /** The text of `--machine`. */
   machine: v.optional(v.string()),
   shardLabel: v.string(),
-  memory: v.optional(machineMemoryShape),
+  memory: machineMemoryShape,
   group: v.nullable(groupShape),
   /** Absent before the formation, and in version 6. */
   identity: v.optional(groupIdentityShape),
@@ -332,19 +321,16 @@ export const reportShape = v.object({
   /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),
   ...conditionFields,
+  typedNotes: v.array(noteShape),
   /** The member was asked to stop, and waits for its turn (decisions/stop-turn.ts). */
   isLeaving: flag,
   /** One for each shard on this machine with `--shards`, and otherwise exactly one. */
   servers: v.array(serverReportShape),
   sentinel: v.nullable(sentinelViewShape),
-  /** The sentences of `typedNotes`. */
-  notes: v.array(v.string()),
-  /** Absent in releases whose members keep no users and settings for the group. */
+  /** Absent in the answer to a proxy with the login of an ACL user. */
   access: v.optional(accessShape),
   /** The directives that have a value for the whole group. */
-  changedSettings: v.optional(v.array(v.string())),
-  /** Always true. Version 6 refuses a member without it. */
-  hasObserverUser: flag,
+  changedSettings: v.array(v.string()),
   /** Only with `--backup`. */
   backup: v.optional(backupShape),
   /** Changes with the slow log of its servers, so that the others fetch the news immediately. */
@@ -352,10 +338,6 @@ export const reportShape = v.object({
   layoutVote: v.optional(layoutVoteShape),
 });
 export type Report = Shaped<typeof reportShape>;
-
-export function protocolOf({ protocol, memory }: Report): number {
-  return protocol ?? impliedVersion(memory !== undefined);
-}
 
 /** The member's server of this shard. Without `--shards` a member has one server, and a shard has no id. */
 export function serverIn(report: Report | undefined, shard?: ShardId): ServerReport | undefined {
@@ -366,6 +348,10 @@ export function serverIn(report: Report | undefined, shard?: ShardId): ServerRep
 export function newestLayoutIn(reports: readonly Report[]): ShardedLayout | null {
   const layouts = reports.flatMap(({ group }) => shardedLayoutOf(group) ?? []);
   return layouts.sort((a, b) => b.version - a.version).at(0) ?? null;
+}
+
+export function noteTextsOf({ typedNotes }: Report): string[] {
+  return typedNotes.map(wordsOf);
 }
 
 export function hasData({ servers }: Report): boolean {

@@ -19,8 +19,8 @@ export const routingShape = v.object({
   announcement: v.nullable(v.object({ master: memberName, epoch: count })),
   /** The member runs and hears a majority, so it will learn of the next master. */
   isReliable: v.boolean(),
-  /** A failover may take this long to begin. Absent for a member of 0.4.0. */
-  downAfterMs: v.optional(count),
+  /** A failover may take this long to begin. */
+  downAfterMs: count,
   slowServers: v.array(slowServerShape),
   passwordHashes: v.array(hex),
 });
@@ -32,7 +32,7 @@ export function routingOf(
   { sentinel, phase }: Report,
   all: readonly Report[],
   hasMajority: boolean,
-  downAfterMs?: number,
+  downAfterMs: number,
 ): Routing {
   return {
     announcement: sentinel && { master: sentinel.master, epoch: sentinel.epoch },

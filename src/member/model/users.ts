@@ -27,7 +27,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   server: {
     observer: `${OBSERVING} ${MEASURING} ${FOLLOWING}`,
     replica: '+ping +psync +replconf +member',
-    // Nothing logs in with it, but `status` reports a server whose users differ from those of a member of 0.4.0.
+    // Nothing logs in with it, but `status` of version 6 reports a replica that lacks a user of its master.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member:

@@ -1,10 +1,11 @@
 /** Decides what the sender of a request may get from a member. Pure. */
-import { impliedVersion, versionRefusal } from '../../failover/protocol-version.js';
+import { versionRefusal } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { PeerRequest } from './protocol.js';
+import { impliedRequestVersion } from './version-6.js';
 
 export interface EntryFacts {
   /** Null before this member has a group. */
@@ -15,7 +16,7 @@ export interface EntryFacts {
   /** This member, and the others that it hears from. */
   readonly reports: readonly Pick<Report, 'name' | 'list'>[];
   readonly hasParts: boolean;
-  /** The sender's own report has shown an unsupported version. The requests of 0.5.0 and 0.6.0 are alike. */
+  /** The sender's own report has shown an unsupported version. */
   readonly isRefusedRun: boolean;
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
@@ -40,14 +41,10 @@ export type Entry = Grant | { readonly refusal: string };
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;
+  const unsupported = versionRefusal(request.protocol ?? impliedRequestVersion(request, facts.isRefusedRun));
+  if (unsupported !== null)
+    return { refusal: `OLDRELEASE ${request.sender?.name ?? 'this program'} ${unsupported}` };
   if (request.user !== undefined) return decideUserEntry(request, facts);
-  // Tools and proxies name no sender, and all their releases are served.
-  if (request.sender !== null) {
-    const version =
-      request.protocol ?? impliedVersion(request.subscribes !== undefined && !facts.isRefusedRun);
-    const unsupported = versionRefusal(version);
-    if (unsupported !== null) return { refusal: `OLDRELEASE ${request.sender.name} ${unsupported}` };
-  }
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
     if (!facts.hasPassword)

@@ -8,7 +8,6 @@ import type { Relay } from '../detours/relay.js';
 import { beginsTunnel } from '../detours/tunnel.js';
 import type { Report } from '../model/report.js';
 import { PEER_IDLE_TIMEOUT_MS } from '../times.js';
-import { isHeartbeatOnly } from './polling-peers.js';
 import {
   COMMAND,
   formatPong,
@@ -23,7 +22,7 @@ import {
   type Topic,
 } from './protocol.js';
 import { MachineHeartbeat } from './machine-heartbeat.js';
-import { encodeReport } from './report-format.js';
+import { toVersion6, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 /** A few commands may cross large updates on their way. A peer that sends more does not read its replies. */
@@ -111,7 +110,8 @@ class Visitor implements ConnectionHandler {
   private subscription: Subscription | undefined;
   private flow: 'open' | 'unacknowledged' | 'behind' = 'open';
   private sent: { readonly report: Report; readonly reportText: string; readonly rest: string } | null = null;
-  private activity: 'recent' | 'none' | 'heartbeat-only' = 'recent';
+  private isActive = true;
+  private isVersion6 = false;
   /** Set when a server has logged in. */
   private voter: Witness | null = null;
 
@@ -164,8 +164,8 @@ class Visitor implements ConnectionHandler {
 
   closeIfIdle(): void {
     if (this.isTunnel) return;
-    if (this.activity === 'none') this.onEnd();
-    else if (this.activity === 'recent') this.activity = 'none';
+    if (this.isActive) this.isActive = false;
+    else this.onEnd();
   }
 
   push(): void {
@@ -205,8 +205,8 @@ class Visitor implements ConnectionHandler {
     this.topic = request.subscribes;
     this.subscription = subscription;
     this.flow = 'open';
-    if (isHeartbeatOnly(request)) this.activity = 'heartbeat-only';
-    else this.write(this.encode(answer, request.hasReport === true));
+    this.isVersion6 = request.protocol === undefined;
+    this.write(this.encode(answer, request.hasReport === true));
     if (request.wantsPulse === true) this.heartbeat.add(this.connection);
     else this.heartbeat.remove(this.connection);
   }
@@ -233,10 +233,10 @@ class Visitor implements ConnectionHandler {
     const reportText = report === sent?.report ? sent.reportText : JSON.stringify(withOffset(report, 0));
     this.sent = { report, reportText, rest: withoutReport(answer) };
     const isKnown = hasReport && reportText === sent?.reportText;
-    const message: SentAnswer = {
-      ...answer,
-      report: isKnown ? (offsetIn(report) ?? 0) : encodeReport(report),
-    };
+    const offset = isKnown ? (offsetIn(report) ?? 0) : null;
+    const message: SentAnswer = this.isVersion6
+      ? { ...VERSION_6_ANSWER_FIELDS, ...answer, report: offset ?? toVersion6(report) }
+      : { ...answer, report: offset ?? report };
     const body = bytesFromText(JSON.stringify(message));
     return `$${body.length}\r\n${body}\r\n`;
   }
@@ -246,7 +246,7 @@ class Visitor implements ConnectionHandler {
     this.connection.write(Buffer.from(text, 'latin1'));
     this.hasLoggedIn = true;
     this.unansweredBytes = 0;
-    this.activity = 'recent';
+    this.isActive = true;
   }
 }
 

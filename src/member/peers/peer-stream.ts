@@ -5,10 +5,9 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import { ClientConnection, type AnswerCallback, type ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { versionRefusal } from '../../failover/protocol-version.js';
 import type { Contact, ContactState } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import { protocolOf, type Report } from '../model/report.js';
+import type { Report } from '../model/report.js';
 import {
   CLOCK_SAMPLE_LIMIT_MS,
   HEARTBEAT_MS,
@@ -18,7 +17,6 @@ import {
   RETRY_MS,
 } from '../times.js';
 import type { HeartbeatListener } from './machine-heartbeat.js';
-import { connectForHeartbeat } from './polling-peers.js';
 import {
   answerIn,
   commandOf,
@@ -26,6 +24,7 @@ import {
   offsetIn,
   parsePong,
   PING,
+  UnsupportedVersionError,
   withOffset,
   type PeerAnswer,
   type PeerRequest,
@@ -55,10 +54,8 @@ export class PeerStream {
   /** The member's wall clock minus this monotonic one, so that a step of this wall clock shows immediately. */
   clockBaseMs: number | null = null;
   private connection: ClientConnection | null = null;
-  /** False before the first answer on a connection, and for a member that must be polled. */
+  /** False before the first answer on a connection. */
   private isStreaming = false;
-  /** The last answer came from a member of 0.4.0. */
-  private isPolled = false;
   private stamp = '';
   private visitStamp = '';
   private sentRequest = '';
@@ -91,9 +88,9 @@ export class PeerStream {
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(isUrgent: boolean): void {
     if (this.inFlight !== null || this.report === undefined) return;
-    const isSlow = this.isStreaming && !isUrgent && (this.owner.topic === 'routing' || this.isOwn);
+    const isSlow = !isUrgent && (this.owner.topic === 'routing' || this.isOwn);
     if (isSlow && ++this.skippedHeartbeats < PROXY_HEARTBEAT_MS / HEARTBEAT_MS) return;
-    this.send(this.isStreaming ? 'ping' : 'request');
+    this.send('ping');
   }
 
   /** Sends the request again if it has changed. */
@@ -110,10 +107,6 @@ export class PeerStream {
 
   /** Returns the function that ends the machine heartbeat. */
   listen(listener: HeartbeatListener): () => void {
-    if (this.isPolled) {
-      const connection = connectForHeartbeat(this.platform.network, this.name, this.request, listener);
-      return () => connection.destroy();
-    }
     this.listeners.add(listener);
     this.refresh();
     return () => {
@@ -178,9 +171,9 @@ export class PeerStream {
     return commandOf({ hasReport: this.report && true, ...request });
   }
 
-  /** Only a member that polls needs the sender's stamp, as the sign of a change. */
+  /** A new stamp is no reason to repeat a request, because the receiver's own stream brings the change. */
   private textOf(request: PeerRequest): string {
-    return JSON.stringify(this.isPolled ? request : { ...request, sender: null });
+    return JSON.stringify({ ...request, sender: null });
   }
 
   private connect(): ClientConnection {
@@ -246,11 +239,9 @@ export class PeerStream {
     const contact = (this.contact = { round, ...this.outcomeOf(answer) });
     if (contact.kind === 'answered' && !isError(answer)) {
       this.stamp = answer.stamp;
-      this.isStreaming = answer.streams === true;
+      this.isStreaming = true;
       this.answeredAtMs = this.platform.clock.monotonicMs();
-      this.isPolled = !this.isStreaming;
-      if (this.isStreaming && this.clockBaseMs === null && this.owner.topic === undefined)
-        this.next ??= 'ping';
+      if (this.clockBaseMs === null && this.owner.topic === undefined) this.next ??= 'ping';
     } else {
       // A new connection looks the name up again.
       this.disconnect();
@@ -266,9 +257,6 @@ export class PeerStream {
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it resolves to the member ${report.name}`, found: report };
-      const unsupported = versionRefusal(protocolOf(report));
-      if (unsupported !== null && this.owner.request(this.name).sender !== null)
-        return { kind: 'old-release', reason: `it ${unsupported}`, runId: report.runId };
       const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
       const { rememberedGeneration } = answer;
       const former = this.contact;
@@ -285,6 +273,8 @@ export class PeerStream {
         rememberedGeneration,
       };
     }
+    if (answer instanceof UnsupportedVersionError)
+      return { kind: 'old-release', reason: answer.message, runId: answer.runId };
     const code = answer instanceof ReplyError ? answer.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };
     if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };

@@ -8,7 +8,7 @@
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
  * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
- * - `OLDRELEASE`: the sender is a member with an unsupported protocol version (failover/protocol-version.ts).
+ * - `OLDRELEASE`: the sender has an unsupported protocol version (failover/protocol-version.ts).
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
@@ -22,16 +22,17 @@ import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
+import { PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
-import { serverIn, slotRangesShape, type Report } from '../model/report.js';
+import { reportShape, serverIn, slotRangesShape, type Report } from '../model/report.js';
 import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
 import type { PasswordLogin, UserLogin } from '../model/users.js';
-import { decodeReport, sentReportShape, type SentReport } from './report-format.js';
+import { fromVersion6, impliedReportVersion, version6ReportShape, type Version6Report } from './version-6.js';
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
@@ -65,7 +66,7 @@ export interface FileLogins {
 }
 
 export interface PeerRequest extends PasswordLogin {
-  /** From members. The answer has the receiver's version in its report. */
+  /** Set by {@link commandOf}, and absent in version 6. The answer has the receiver's version in its report. */
   readonly protocol?: number;
   /** Null before the sender has joined a group. */
   readonly groupToken: string | null;
@@ -111,8 +112,6 @@ export interface PeerRequest extends PasswordLogin {
 export interface PeerAnswer {
   readonly report: Report;
   readonly stamp: string;
-  /** Confirms `subscribes`. */
-  readonly streams?: boolean;
   readonly routing?: Routing;
   readonly secret: string | null;
   /** The result of the order, as a sentence. */
@@ -169,12 +168,11 @@ export const requestShape: Shape<PeerRequest> = v.object({
 });
 
 /** An answer as it is sent. */
-export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: SentReport | number };
+export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | Version6Report | number };
 
 export const answerShape: Shape<SentAnswer> = v.object({
-  report: v.union([count, sentReportShape]),
+  report: v.union([count, reportShape, version6ReportShape]),
   stamp: v.string(),
-  streams: v.optional(v.boolean()),
   routing: v.optional(routingShape),
   secret: v.nullable(hex),
   outcome: v.nullable(v.string()),
@@ -202,7 +200,7 @@ export function withOffset(report: Report, offset: number): Report {
 }
 
 export function commandOf(request: PeerRequest): string[] {
-  return [COMMAND, bytesFromText(JSON.stringify(request))];
+  return [COMMAND, bytesFromText(JSON.stringify({ protocol: PROTOCOL_VERSION, ...request }))];
 }
 
 export interface Pong {
@@ -229,15 +227,40 @@ export function parsePong(reply: Reply): Pong | null {
   );
 }
 
+/** A member has answered with an unsupported protocol version. */
+export class UnsupportedVersionError extends Error {
+  override readonly name = 'UnsupportedVersionError';
+
+  constructor(
+    refusal: string,
+    readonly runId: string,
+  ) {
+    super(`it ${refusal}`);
+  }
+}
+
+/** The fields that tell the version of any release's answer. */
+const versionShape = v.object({
+  report: v.object({ runId: hex, protocol: v.optional(count), memory: v.optional(v.unknown()) }),
+});
+
 /** @param known the last report that this connection has brought, if any */
 export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer | Error {
   if (reply instanceof ReplyError) return reply;
-  const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
-  const sent = answer?.report;
-  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent && decodeReport(sent);
+  const text = typeof reply === 'string' ? textFromBytes(reply) : '';
+  const answer = parseJson(text, answerShape);
+  const report = answer && reportIn(answer.report, known);
+  const sender = report ?? parseJson(text, versionShape)?.report;
+  const refusal = sender && versionRefusal(sender.protocol ?? impliedReportVersion(sender));
+  if (sender && refusal) return new UnsupportedVersionError(refusal, sender.runId);
   return answer && report
     ? { ...answer, report }
     : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');
+}
+
+function reportIn(sent: SentAnswer['report'], known: Report | undefined): Report | undefined {
+  if (typeof sent === 'number') return known && withOffset(known, sent);
+  return 'protocol' in sent ? sent : fromVersion6(sent);
 }
 
 export function askMember(

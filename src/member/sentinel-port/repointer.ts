@@ -76,8 +76,8 @@ export class Repointer {
   }
 }
 
-/** The master's member, unless it is absent or runs 0.4.0, which repoints nothing. */
+/** The master's member, unless it is absent or has no port for Sentinel clients. */
 function responsibleMember({ all }: GroupView, master: MemberName): MemberName | undefined {
-  const able = all.filter(({ sentinel }) => sentinel?.externalReplicas !== undefined).map(({ name }) => name);
+  const able = all.filter(({ sentinel }) => sentinel !== null).map(({ name }) => name);
   return able.includes(master) ? master : able.sort().at(0);
 }

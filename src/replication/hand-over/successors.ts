@@ -156,7 +156,6 @@ export class Successors {
     successor.link = link;
     link.send(['PING'], takeError);
     if (this.server.config.values['min-replicas-to-acknowledge'] > 0) {
-      // A server of 0.3.0 replies with an error.
       link.send(['REPLCONF', 'handicap', '?'], (told) => {
         if (typeof told === 'number') successor.handicap = told;
       });

@@ -66,7 +66,7 @@ function passwordOf(
 ): string {
   const path = textFromBytes(line.words.at(-1)!);
   try {
-    const password = readPasswordFile(disk, path, log).passwords.at(0);
+    const password = readPasswordFile(disk, path, log).at(0);
     if (password === undefined) throw new PasswordFileError(`${path} has no password`);
     return bytesFromText(password);
   } catch (error) {

@@ -137,8 +137,8 @@ export class ServedGroup extends ServedMachines {
       const { state, isLeftOut, surelyCounts } = this.machineOf(name) ?? {};
       const facts = `${name} (${state}${isLeftOut ? ', left out' : surelyCounts ? ', counts' : ''})`;
       if (!this.world.isRunning(name)) return `${facts} does not run ${failure?.message ?? ''}`;
-      const { isReady, servers, sentinel, notes } = member!.report;
-      return `${facts} ${JSON.stringify({ isReady, servers, sentinel, notes })}`;
+      const { isReady, servers, sentinel, typedNotes } = member!.report;
+      return `${facts} ${JSON.stringify({ isReady, servers, sentinel, typedNotes })}`;
     });
     return ['', ...lines].join('\n  ');
   }

@@ -27,6 +27,7 @@ import type {
 import { passwordLogin } from '../../../src/member/model/users.js';
 import { askMember, type Order } from '../../../src/member/peers/protocol.js';
 import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/times.js';
+import { noteTextsOf } from '../../../src/member/model/report.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedWorld } from '../world/simulated-world.js';
@@ -200,7 +201,8 @@ export class ServedWorld {
   }
 
   notesOf(host: string): readonly string[] {
-    return this.isRunning(host) ? (this.machine(host).member?.report.notes ?? []) : [];
+    const report = this.isRunning(host) ? this.machine(host).member?.report : undefined;
+    return report === undefined ? [] : noteTextsOf(report);
   }
 
   terminate(host: string): void {

@@ -20,6 +20,7 @@ function copy(
     delaysMs: { cpu, disk, distance, link, clock },
     priority: 100,
     isInPreferredZone: false,
+    links: [],
     ...rest,
   };
 }

@@ -105,7 +105,7 @@ test('the file stays small while one user changes again and again', () => {
   expect(group.disk(0).text(LEDGER_PATH)!.length).toBeLessThan(80_000);
 });
 
-test('a file of 0.3.0 opens, and has its form again after a stop', () => {
+test('a file of 0.3.0 opens, and keeps its changes', () => {
   const path = '../../compatibility/0.3.0-6676e4c5/files/members/1/member/changes.json';
   const text = readFileSync(new URL(path, import.meta.url), 'utf8');
   const released = JSON.parse(text) as { changes: { list: object[] } };
@@ -114,8 +114,7 @@ test('a file of 0.3.0 opens, and has its form again after a stop', () => {
   group.set(0, 'x', 'on');
   group.settle();
   group.powerCycle(0);
-  group.members[0].ledger.close(() => undefined);
   group.settle();
   released.changes.list.push({ subject: 'user x' });
-  expect(JSON.parse(group.disk(0).text(LEDGER_PATH)!)).toMatchObject(released);
+  expect(group.members[0].ledger.changes.all()).toMatchObject(released.changes);
 });

@@ -6,7 +6,6 @@ import { waitingFor } from '../../../src/member/model/note-kinds.js';
 import { Notes } from '../../../src/member/notes.js';
 import { damageFiles } from '../../simulator/serve/damage.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
-import { notesOf } from '../../../src/operations/monitoring/model/served/released-notes.js';
 import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
@@ -37,37 +36,6 @@ test('the log advises no repair by hand while a member waits briefly for the oth
   untilReady(world, THREE.members);
   expect(logOf(world, 'c')).toContain('is resynchronizing');
   expect(logOf(world, 'c')).not.toContain('check-aof');
-});
-
-test('the sentences of a member of 0.2.0 are shown like notes with fields', () => {
-  const world = formed();
-  for (const host of ['a', 'b']) world.loseDisk(host);
-  world.start('a');
-  world.advance(8000);
-  const reports = ['a', 'c'].map((host) => world.machine(host).member!.report);
-  const fieldsOf = (report: (typeof reports)[number]) =>
-    notesOf(report).map(({ kind, command, absent, loss }) => [
-      kind,
-      command,
-      absent?.name,
-      loss?.empty,
-      loss?.silent,
-      loss?.best,
-    ]);
-  expect(reports.flatMap(notesOf).find(({ loss }) => loss)?.loss).toMatchObject({
-    empty: ['a:6379'],
-    silent: ['b:6379'],
-    best: 'c:6379',
-  });
-  const released = reports.map((report) => ({
-    ...report,
-    typedNotes: undefined,
-    // That release named each member with its port.
-    notes: report.notes.map((text) =>
-      text.replace(/(?<=(?:data at|answer from|because) )[abc]\b/g, '$&:6379'),
-    ),
-  }));
-  expect(released.map(fieldsOf)).toEqual(reports.map(fieldsOf));
 });
 
 test('a warning of a part is logged once while it keeps coming', () => {

@@ -3,7 +3,9 @@ import { PROTOCOL_VERSION } from '../../../src/failover/protocol-version.js';
 import { Member } from '../../../src/member/member.js';
 import { addressOf } from '../../../src/member/model/member-list.js';
 import type { Report } from '../../../src/member/model/report.js';
-import type { ServedWorld } from '../../simulator/serve/served-world.js';
+import { passwordLogin } from '../../../src/member/model/users.js';
+import { answerIn, commandOf } from '../../../src/member/peers/protocol.js';
+import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { connect, formed } from '../../support/served-calls.js';
 
@@ -25,12 +27,17 @@ function changeReport(world: ServedWorld, fields: Partial<Report>): void {
   world.advance(5000);
 }
 
-test('the requests of the previous and the next release, and of all tools, get as far as the password', () => {
+test('the requests of the previous and the next release get as far as the password', () => {
   const world = formed();
   const accepted = [{ subscribes: 'report' }, { protocol: PROTOCOL_VERSION + 1 }, { sender: null }];
-  const refused = [{}, { protocol: PROTOCOL_VERSION - 2 }, { protocol: PROTOCOL_VERSION + 2 }];
+  const refused = [
+    {},
+    { protocol: PROTOCOL_VERSION - 2 },
+    { protocol: PROTOCOL_VERSION + 2 },
+    { protocol: PROTOCOL_VERSION + 2, sender: null, subscribes: 'routing' },
+  ];
   expect(accepted.map((fields) => refusalOf(world, fields))).toEqual(Array(3).fill('WRONGPASS'));
-  expect(refused.map((fields) => refusalOf(world, fields))).toEqual(Array(3).fill('OLDRELEASE'));
+  expect(refused.map((fields) => refusalOf(world, fields))).toEqual(Array(4).fill('OLDRELEASE'));
 });
 
 describe.each([
@@ -53,8 +60,22 @@ describe.each([
   });
 });
 
-test('a report without a version is accepted if it has the fields of 0.6.0', () => {
+test('a tool without a version gets the format of 0.6.0, which this release reads as version 6', () => {
   const world = formed();
-  changeReport(world, { protocol: undefined });
-  expect(world.notesOf('a')).toEqual([]);
+  const { hash } = world.virtualWorld.createProcess('tool');
+  const login = passwordLogin(hash, [PASSWORD]);
+  const request = { groupToken: null, wantsSecret: false, sender: null, order: null, ...login };
+  const [before, now] = [['MEMBER', JSON.stringify(request)], commandOf(request)].map((command) =>
+    connect(world, 'a', 9379)(...command),
+  );
+  expect(JSON.parse(String(before))).toMatchObject({
+    streams: true,
+    report: { hasObserverUser: true, notes: [], server: { counts: true } },
+  });
+  expect(String(now)).not.toMatch(/hasObserverUser|"counts"|"streams"/);
+  expect([before, now].map((reply) => answerIn(reply))).toMatchObject(
+    [6, PROTOCOL_VERSION].map((protocol) => ({
+      report: { protocol, servers: [{ view: { isInSync: true } }] },
+    })),
+  );
 });

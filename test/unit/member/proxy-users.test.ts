@@ -76,7 +76,7 @@ describe.each<[string, ServedOptions, number | undefined]>([
     ) as { secret: string };
     const answer = String(request(world, { slowLogCursor: '', fileLogins: '', ledger: '00' }));
     expect(Object.keys(JSON.parse(answer) as object)).toEqual([
-      ...['report', 'stamp', 'streams', 'routing', 'secret', 'keyring', 'outcome'],
+      ...['report', 'stamp', 'routing', 'secret', 'keyring', 'outcome'],
     ]);
     for (const text of [secret, new NodeHashing().sha256Hex(PASSWORD), 'passwordVerifiers'])
       expect(answer).not.toContain(text);

@@ -1,14 +1,6 @@
 /** The results as `--json` writes them and `--from` reads them. */
 import { LabError } from '../../topologies/errors.js';
-import { firstOf } from './figures.js';
-import {
-  SCHEMA,
-  type ColumnResults,
-  type CompareResults,
-  type Evidence,
-  type TrialResult,
-} from './results.js';
-import { needsFailover, type Fault } from './settings.js';
+import { SCHEMA, type ColumnResults, type CompareResults } from './results.js';
 
 /**
  * Clusters with the fast election, and variants, are not among `columns`, because programs that read this schema find a column there by its
@@ -38,11 +30,14 @@ export function parseResults(text: string): CompareResults {
     throw new LabError('BAD_RESULTS', `The file contains no results: ${(error as Error).message}`);
   }
   const schema = typeof value === 'object' && value !== null && 'schema' in value ? value.schema : undefined;
-  if (schema === SCHEMA) return withAllFields(withAllColumns(value as ResultsFile));
-  throw new LabError(
-    'BAD_RESULTS',
-    `The file contains no results of schema ${SCHEMA}, but schema ${String(schema)}`,
-  );
+  if (schema !== SCHEMA)
+    throw new LabError(
+      'BAD_RESULTS',
+      `The file contains no results of schema ${SCHEMA}, but schema ${String(schema)}`,
+    );
+  const results = withAllColumns(value as ResultsFile);
+  if (results.columns.every(({ trials }) => trials.every((trial) => 'evidence' in trial))) return results;
+  throw new LabError('BAD_RESULTS', 'The results are from Vedette 0.5 or earlier. Run the comparison again');
 }
 
 /** The fast clusters and the variants follow the other columns of their engine, as in the trials. */
@@ -53,42 +48,5 @@ function withAllColumns({ fastColumns = [], variantColumns = [], ...results }: R
   return {
     ...results,
     columns: engines.flatMap((name) => all.filter((column) => engineOf(column) === name)),
-  };
-}
-
-/** Fills in the fields that the files of earlier releases lack. */
-function withAllFields(results: CompareResults): CompareResults {
-  const { settings } = results;
-  return {
-    ...results,
-    settings: { ...settings, tls: settings.tls ?? false, faults: settings.faults ?? [settings.fault] },
-    columns: results.columns.map((column) => ({
-      ...column,
-      fault: column.fault ?? settings.fault,
-      durability: column.durability ?? null,
-      electionDelay: column.mode === 'cluster' ? (column.electionDelay ?? 'standard') : null,
-      trials: column.trials.map((trial) => ({
-        ...trial,
-        beforeFault: trial.beforeFault ?? null,
-        evidence: trial.evidence ?? evidenceInPhases(trial, settings.fault),
-      })),
-    })),
-  };
-}
-
-/** The part of the evidence that a trial's phases give. Its lost and unchecked writes stay without a reason. */
-function evidenceInPhases(trial: TrialResult, fault: Fault): Evidence {
-  const [serversMs, firstWriteMs] = [firstOf(trial, 'promoted'), firstOf(trial, 'first-write')];
-  const isStuck =
-    serversMs !== null && serversMs < trial.repairAtMs && (firstWriteMs ?? Infinity) > trial.repairAtMs;
-  return {
-    serversMs,
-    clientMs: serversMs === null || firstWriteMs === null ? null : Math.max(0, firstWriteMs - serversMs),
-    hasNoMaster: needsFailover(fault) && trial.promotions === 0,
-    stuck: isStuck ? { state: trial.writes.onOldMaster > 0 ? 'former-master' : 'silent' } : null,
-    lost: {},
-    unchecked: {},
-    maybeRepeated: 0,
-    blockingLines: [],
   };
 }

@@ -17,7 +17,6 @@ export async function changes(
   member: MemberName,
   { revert, revertUser }: { readonly revert?: string; readonly revertUser?: string },
 ): Promise<void> {
-  await checkRelease(access, member);
   const subjects = [
     ...(revert === undefined ? [] : [subjectOf('setting', directiveNameOf(revert) ?? revert)]),
     ...(revertUser === undefined ? [] : [subjectOf('user', revertUser)]),
@@ -37,14 +36,13 @@ export async function changes(
     );
 }
 
-function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {
+function mayLackChanges({ access, list, reachedRuns }: Report): boolean {
   const reached = reachedRuns.filter(({ name }) => list.names.includes(name));
   return access?.isInformed !== true || reached.length + 1 < majorityOf(list.names.length);
 }
 
 /** @throws ServeError */
 export async function rotateSecret(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
-  await checkRelease(access, member);
   await beginRotation(access, member);
   await untilReport(
     access,
@@ -67,10 +65,4 @@ async function beginRotation(access: MemberAccess, member: MemberName): Promise<
       if ((await access.ask(member)).access?.keyring === before.access?.keyring) throw error;
     }
   }
-}
-
-/** @throws ServeError */
-async function checkRelease(access: MemberAccess, member: MemberName): Promise<void> {
-  if ((await access.ask(member)).access === undefined)
-    throw new ServeError('REFUSED', `${member} runs an earlier release, which does not support this command`);
 }

@@ -3,7 +3,7 @@ import { delay } from '../../../base/platform/delay.js';
 import { isWithheld } from '../../../member/model/dataset.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import { noteTextsOf, type Report } from '../../../member/model/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 
@@ -45,7 +45,7 @@ export async function untilReport(
     if (clock.monotonicMs() > endMs)
       throw new ServeError(
         'NO_ANSWER',
-        `${member} did not finish within ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
+        `${member} did not finish within ${LIMIT_MS} ms. ${noteTextsOf(report).join(' ')}`,
       );
     await delay(timers, CHECK_MS);
   }

@@ -102,7 +102,7 @@ export class MemberAccess {
   async askAll(name: MemberName, silent: readonly MemberName[] = []): Promise<Report[]> {
     const first = await this.ask(name);
     const mayAnswer = (other: MemberName): boolean =>
-      !silent.includes(other) || first.reachedRuns?.some((run) => run.name === other) !== false;
+      !silent.includes(other) || first.reachedRuns.some((run) => run.name === other);
     const others = namesKnownTo(first).filter((other) => other !== first.name && mayAnswer(other));
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.

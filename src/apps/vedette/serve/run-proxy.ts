@@ -45,7 +45,7 @@ function discoveringProxy(platform: Platform, flags: ProxyFlags): ProxyService {
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
   const { bind: host = DEFAULTS.host, port = PROXY_PORT, replicaPort, metricsPort } = flags;
   const start: ProxyService['start'] = async (onEnd) => {
-    const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD', triesWholeFiles: true });
+    const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD' });
     const settings = {
       sentinels: flags.sentinel,
       name: flags.name,

@@ -3,6 +3,7 @@ import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { withoutLineBreaks } from '../../../base/resp/ascii.js';
+import { noteTextsOf } from '../../../member/model/report.js';
 import type { Service } from './service.js';
 
 /** The time for the stop itself, after the wait for the member's turn. */
@@ -40,7 +41,9 @@ export class UnitState {
     const { service, notifier } = this;
     // An application that starts after its proxy must not wait for the group.
     if (!(service.isListening ?? service.isReady))
-      return notifier.sendStatus(withoutLineBreaks(service.report?.notes.at(0) ?? 'Starting'));
+      return notifier.sendStatus(
+        withoutLineBreaks((service.report && noteTextsOf(service.report).at(0)) ?? 'Starting'),
+      );
     this.close();
     // A unit cannot become unready again, so no line must claim that all is well.
     notifier.sendStatus('');

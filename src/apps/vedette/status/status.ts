@@ -7,6 +7,7 @@ import {
 import { assess } from '../../../operations/monitoring/model/assess.js';
 import type { Health, Status } from '../../../operations/monitoring/model/status.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
+import { noteTextsOf } from '../../../member/model/report.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
 import { wrap } from '../text-layout.js';
@@ -17,7 +18,7 @@ const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1
 /** @param showsAll leave nothing out to fit the screen */
 export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
   const model = await readStatus(access, true);
-  const notes = [...new Set(access.reports?.flatMap((report) => report.notes))];
+  const notes = [...new Set(access.reports?.flatMap(noteTextsOf))];
   const { absence } = access;
   if (screen.isJson) {
     if (absence !== undefined) screen.json({ ...model, notes: [absence] });

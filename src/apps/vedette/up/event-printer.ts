@@ -4,7 +4,6 @@
  */
 import { STEPS } from '../../../failover/steps.js';
 import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
-import { releasedSign } from '../../../operations/monitoring/live/released-names.js';
 import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Screen } from '../screen.js';
@@ -56,7 +55,7 @@ export class EventPrinter {
       this.faultMs = step.timeMs;
       this.shownSteps.clear();
     }
-    if (this.screen.isJson) return this.screen.json({ ...sighting, event: releasedSign(sighting.event) });
+    if (this.screen.isJson) return this.screen.json(sighting);
     if (this.isVerbose) return this.print(step, sighting, sighting.detail);
     const member =
       observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member;

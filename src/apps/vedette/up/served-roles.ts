@@ -8,6 +8,7 @@ import { lagOf } from '../../topologies/control/replica-lag.js';
 import { flushMasters, running, type Roles } from '../../topologies/control/roles.js';
 import { LabError } from '../../topologies/errors.js';
 import type { Member } from '../../topologies/member.js';
+import { noteTextsOf } from '../../../member/model/report.js';
 import { COUNTER_KEY } from './running-counter.js';
 import type { ServedTopology } from './served-topology.js';
 import type { ShardServers } from './shard-servers.js';
@@ -68,8 +69,8 @@ export class ServedRoles implements Roles {
     const { topology } = this;
     const members = running(topology.members);
     for (const member of members) {
-      const { isReady, notes } = await topology.access.ask(topology.nameOf(member));
-      if (!isReady) return `${member.name} is not ready. ${notes.join(' ')}`.trimEnd();
+      const report = await topology.access.ask(topology.nameOf(member));
+      if (!report.isReady) return `${member.name} is not ready. ${noteTextsOf(report).join(' ')}`.trimEnd();
     }
     if (topology.shardServers !== null) return this.unsettledShard(topology.shardServers);
     const master = await this.ownerOf(0);

@@ -16,6 +16,7 @@ import { executablePath } from '../../topologies/programs.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
+import { noteTextsOf } from '../../../member/model/report.js';
 import { MemberAccess } from '../serve/member-access.js';
 import { withoutInherited } from '../topology-variables.js';
 import { ShardServers } from './shard-servers.js';
@@ -135,8 +136,8 @@ export class ServedTopology extends Topology {
           const lines = member.readLog().trim().split('\n').slice(-SHOWN_LOG_LINES);
           throw new LabError('NOT_STARTED', `${member.name} exited:\n${lines.join('\n')}`);
         }
-        const { isReady, notes } = await access.ask(names[index]);
-        return isReady ? null : `${member.name}. ${notes.join(' ')}`;
+        const report = await access.ask(names[index]);
+        return report.isReady ? null : `${member.name}. ${noteTextsOf(report).join(' ')}`;
       });
     // A directory from an earlier run keeps its own number of shards.
     const layout = shardedLayoutOf((await access.ask(names[0])).group);

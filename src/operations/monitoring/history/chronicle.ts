@@ -125,7 +125,7 @@ function withLastContact(step: Step, observer: Reading | null): Step {
   return { ...step, silentMs, heardMs: hasHeard ? heardMs : undefined };
 }
 
-/** The silence before a suspicion, for members that do not tell it: Redis, Valkey and older releases. */
+/** The silence before a suspicion, for members that do not tell it: Redis and Valkey. */
 function timeoutOf(voter: Reading | null, masterName: string): number {
   const view = voter?.lastAnswer?.masters.find(({ name }) => name === masterName);
   return (

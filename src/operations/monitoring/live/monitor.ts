@@ -12,7 +12,6 @@ import type { Probe, ProbePlatform } from '../reading/probe.js';
 import type { Reading } from '../reading/reading.js';
 import { Survey, type Target } from '../reading/survey.js';
 import { Observer } from './observer.js';
-import { releasedKind } from './released-names.js';
 import type { LiveStep } from './signs.js';
 
 const SHORTEST_ROUND_MS = 1000;
@@ -101,7 +100,9 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
           'told' in STEPS[step.event] &&
           !this.tellsHistory(step.observer);
     if (!isKept) return;
-    const kept = { ...step, event: releasedKind(step.event), timeMs: Math.round(step.timeMs), epoch };
+    // In a history, the end of a fault is the end of its suspicion.
+    const event = step.event === 'repaired' ? 'cleared' : step.event;
+    const kept = { ...step, event, timeMs: Math.round(step.timeMs), epoch };
     this.chronicle.add(kept, this.survey.probes.get(step.observer)?.reading ?? null);
     this.showFailovers();
   }

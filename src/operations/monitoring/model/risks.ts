@@ -1,4 +1,5 @@
 /** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
+import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
 import { enumerated, formatDuration } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/reply-text.js';
 import { certificateEnds } from './certificates.js';
@@ -189,6 +190,8 @@ function lockedOutAt(winner: Server, master: Server): string[] {
   const lockedOut = [...usual].filter(([name, { needsPassword, passwordHashes }]) => {
     // Nobody can log in as this user at the master either.
     if (needsPassword && passwordHashes.length === 0) return false;
+    // Members define this unused user for version 6 alone, so the next release lacks it.
+    if (name === `${OWN_USER_PREFIX}sentinel`) return false;
     const user = own.get(name);
     return (
       user === undefined ||
@@ -218,10 +221,8 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
     answer?.cluster === null &&
     members.length - untried.length < (numberIn(info, 'durable_answers_needed') ?? 0)
   ) {
-    // That release has no such trial, so no right or repair could end the doubt.
-    const isDecisive = info.get('vedette_version') !== '0.1.0';
     const text = `whether ${name} reaches the other replicas`;
-    yield { text, members: [winner], isDecisive, isOutdated: answer.checks.own.has('') };
+    yield { text, members: [winner], isDecisive: true, isOutdated: answer.checks.own.has('') };
   }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';

@@ -192,9 +192,9 @@ function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   return leadsToOwnMachine(own.get('ip') ?? '') !== leadsToOwnMachine(fields.get('ip') ?? '');
 }
 
-/** A member of a durable group follows a new master without an order, except in release 0.1.0. */
-function findsMaster({ facts, info }: Candidate): boolean {
-  return facts.durable?.isMember === true && info.get('vedette_version') !== '0.1.0';
+/** A member of a durable group follows a new master without an order. */
+function findsMaster({ facts }: Candidate): boolean {
+  return facts.durable?.isMember === true;
 }
 
 /** As {@link orderCheck}, for the sentinel's present connection, which may have logged in before the password changed. */

@@ -1,8 +1,6 @@
 /** The messages of stock sentinels and the views of stock nodes become the steps that Vedette's members tell. */
 import { expect, test } from 'vitest';
 import { parseClusterNodes } from '../../../../src/client/cluster-nodes.js';
-import { STEPS } from '../../../../src/failover/steps.js';
-import { releasedKind, releasedSign } from '../../../../src/operations/monitoring/live/released-names.js';
 import { signOfMessage, signsBetween, stepOf } from '../../../../src/operations/monitoring/live/signs.js';
 
 const REPLICA = 'slave b:2 b 2 @ m a 1';
@@ -16,21 +14,6 @@ test.each([
   ['+new-epoch', '7', 'epoch-advanced', '', ''],
 ])('%s %s', (channel, payload, event, master, text) => {
   expect(stepOf(signOfMessage(channel, payload), 's:1', 0)).toMatchObject({ event, master, text });
-});
-
-test('faults and their ends have only the names that 0.1.0 gave them in JSON', () => {
-  const namesOf = (kind: 'fault' | 'repaired') =>
-    Object.keys(STEPS[kind].signs).map((sign) => [sign, releasedSign(sign)]);
-  expect(Object.fromEntries([...namesOf('fault'), ...namesOf('repaired')])).toEqual({
-    exit: 'exit',
-    paused: 'paused',
-    cut: 'paused',
-    link: 'paused',
-    resumed: 'resumed',
-    restarted: 'restarted',
-    healed: 'resumed',
-  });
-  expect([releasedKind('fault'), releasedKind('repaired')]).toEqual(['fault', 'cleared']);
 });
 
 test('the views of a node show a failover', () => {

@@ -10,7 +10,7 @@ const WITH_WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
 
 /** The causes while the members have not noted anything yet. */
 async function earlyCauses(world: ServedWorld, host: string): Promise<string> {
-  const withoutNotes = (report: Report): Report => ({ ...report, notes: [], typedNotes: [] });
+  const withoutNotes = (report: Report): Report => ({ ...report, typedNotes: [] });
   return JSON.stringify(assess(await readingsAt(world, host, [], withoutNotes), ['vedette-cli']).causes);
 }
 

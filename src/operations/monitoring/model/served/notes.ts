@@ -4,7 +4,6 @@ import { sentenceOf } from '../../../../member/model/report.js';
 import type { Step } from '../advice/step.js';
 import type { Draft } from '../causes/draft.js';
 import { shown } from './command-words.js';
-import { notesOf } from './released-notes.js';
 import type { ReportedGroup } from './reported-group.js';
 
 /** A cause that stands for no finding. */
@@ -23,7 +22,7 @@ export function notesIn(group: ReportedGroup, kinds: readonly NoteKind[]): Draft
   const drafts = new Map<string, Draft>();
   // A member with another list waits for the wrong members, and would place shards on them.
   const notes = reports.flatMap((report) =>
-    notesOf(report).filter(({ kind }) => !outliers.includes(report) || kind !== 'information'),
+    report.typedNotes.filter(({ kind }) => !outliers.includes(report) || kind !== 'information'),
   );
   const isComplete = outliers.length === 0 && names.every((name) => group.reportOf(name) !== undefined);
   for (const note of notes.map(withoutShard).map((each) => (isComplete ? each : withoutRebalance(each)))) {

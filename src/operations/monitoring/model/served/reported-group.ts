@@ -28,7 +28,6 @@ import { command, type CommandStep } from '../advice/step.js';
 import type { MemberKind } from '../../reading/reading.js';
 import { orderStep, shown, type OrderWords } from './command-words.js';
 import { isActive, usualList } from '../../../../member/model/known-members.js';
-import { notesOf } from './released-notes.js';
 
 /** A member, or with `--shards` one of its servers. */
 export interface GroupServer {
@@ -89,9 +88,9 @@ export class ReportedGroup {
     );
   }
 
-  /** In 0.2.0 sentinels order each election. Without any report the names may also be those of manually started sentinels. */
+  /** Without any report the names may also be those of manually started sentinels. */
   get mayHaveSentinels(): boolean {
-    return this.reports.every(({ typedNotes }) => typedNotes === undefined);
+    return this.reports.length === 0;
   }
 
   /** The addresses at which clients discover the masters. With `--shards` these are the first server of each member. */
@@ -159,7 +158,7 @@ export class ReportedGroup {
   private serverOf(member: MemberName, shard?: NamedShard): GroupServer {
     const report = this.reportOf(member);
     const server = serverIn(report, shard);
-    const ownNotes = report === undefined || this.layout !== null ? [] : notesOf(report);
+    const ownNotes = report === undefined || this.layout !== null ? [] : report.typedNotes;
     return {
       name: this.nameOf(member, shard),
       member,

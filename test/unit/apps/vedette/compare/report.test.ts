@@ -208,13 +208,11 @@ describe('written results', () => {
     expect(scorecardOf(parseResults(JSON.stringify(file))).topologies).toEqual(['Sentinel', 'vedette serve']);
   });
 
-  test('of earlier releases are judged by their phases', () => {
-    const newer = ['faults', 'evidence', 'electionDelay', 'durability', 'beforeFault', 'tls', 'check'];
-    const results = resultsOf([columnOf('sentinel', [stuck]), exampleResults().columns[1]]);
-    const text = JSON.stringify(results, function (this: object, name, value: unknown) {
-      return newer.includes(name) || (name === 'fault' && 'mode' in this) ? undefined : value;
-    });
-    expect(scorecardOf(parseResults(text)).cells.map(({ summary }) => summary)).toEqual(['stuck', 'lost']);
+  test('of releases before 0.6.0 are refused', () => {
+    const text = JSON.stringify(exampleResults(), (name, value: unknown) =>
+      name === 'evidence' ? undefined : value,
+    );
+    expect(() => parseResults(text)).toThrow('Run the comparison again');
   });
 
   test.each(['', '{}', 'null', '[1]', '{"schema":"vedette-compare/99"}'])(

@@ -8,7 +8,6 @@ import { answers } from '../../facts/fact.js';
 import { describeAbsence } from '../../findings/member-rules.js';
 import { shown } from '../command-words.js';
 import type { GroupScene, Member } from '../members.js';
-import { notesOf } from '../released-notes.js';
 import type { ReportedGroup } from '../reported-group.js';
 
 export const REPLACE = advice('If a machine is lost, replace it (docs/operating.md has the steps).');
@@ -26,8 +25,9 @@ const REFUSALS = {
 
 /** Why a silent member that runs refuses the others. */
 export function refusalOf(group: ReportedGroup, member?: MemberName): NonNullable<Note['absent']>['refuses'] {
-  return group.reports.flatMap(notesOf).find(({ absent }) => absent !== undefined && absent.name === member)
-    ?.absent?.refuses;
+  return group.reports
+    .flatMap(({ typedNotes }) => typedNotes)
+    .find(({ absent }) => absent !== undefined && absent.name === member)?.absent?.refuses;
 }
 
 export function absentMembers(scene: GroupScene): Absence[] {

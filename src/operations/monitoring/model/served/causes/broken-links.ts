@@ -8,14 +8,13 @@ import { fact } from '../../facts/fact.js';
 import { shown } from '../command-words.js';
 import type { GroupScene } from '../members.js';
 import { remark } from '../notes.js';
-import { notesOf } from '../released-notes.js';
 import { refusalOf } from './absences.js';
 
 export function brokenLinksIn({ group, members, readings }: GroupScene): Draft | null {
   const runs = (name: MemberName): boolean =>
     group.reportOf(name)?.phase === 'running' && refusalOf(group, name) === undefined;
   const links = group.reports.flatMap((report) =>
-    notesOf(report).flatMap(({ kind, absent }) =>
+    report.typedNotes.flatMap(({ kind, absent }) =>
       kind === 'missing' && absent !== undefined && runs(report.name) && runs(absent.name)
         ? { from: group.nameOf(report.name), to: group.nameOf(absent.name), reason: shown(absent.reason) }
         : [],

@@ -14,7 +14,7 @@ const UNSAFE_TO_REVERT = ['maxmemory', 'maxmemory-policy', 'repl-backlog-size'];
 export function withChangedSettings(causes: readonly Draft[], { topology, group }: GroupScene): Draft[] {
   let drafts = [...causes];
   const report = group.reports.find(isActive);
-  for (const name of report?.changedSettings?.map(shown) ?? []) {
+  for (const name of report?.changedSettings.map(shown) ?? []) {
     const root = drafts.find(({ commands }) => commands.some((step) => sets(step, name)));
     if (root === undefined) continue;
     const value = allServers(topology)

@@ -1,16 +1,20 @@
 /**
- * The format in which reports are sent. All releases of members, proxies and tools read it, so it differs from model/report.ts:
+ * The peer protocol of 0.6.0, for the rolling upgrade. Its members, proxies and tools send no version, and their reports have another format:
  *
  * - Without `--shards` the fields of the one server stand beside those of the member.
  * - A server's view is called `server`, and its `isInSync` is called `counts`.
  * - With `--shards` the record of a server names other servers (`serverName`), and not their members.
+ *
+ * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun` and the server's user `sentinel` (model/users.ts).
  */
 import * as v from 'valibot';
 import type { Shaped } from '../../base/platform/json-shapes.js';
+import { impliedVersion } from '../../failover/protocol-version.js';
 import { shardIdFields } from '../model/layout.js';
 import { isSharded, memberOfServer, serverName, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import {
+  noteTextsOf,
   reportShape,
   serverReportShape,
   serverViewShape,
@@ -29,13 +33,13 @@ const sentShardServerShape = v.object({
   ...v.pick(serverReportShape, ['appliedLedger', 'isInDoubt']).entries,
   ...sentServerFields,
 });
-export const sentReportShape = v.object({
-  ...reportShape.entries,
+export const version6ReportShape = v.object({
   ...sentServerFields,
+  ...v.omit(reportShape, ['protocol']).entries,
   servers: v.optional(v.array(sentShardServerShape)),
 });
 
-export type SentReport = Shaped<typeof sentReportShape>;
+export type Version6Report = Shaped<typeof version6ReportShape>;
 type SentView = Shaped<typeof sentViewShape>;
 type SentShardServer = Shaped<typeof sentShardServerShape>;
 type Rename = (name: MemberName) => MemberName;
@@ -43,8 +47,29 @@ type Rename = (name: MemberName) => MemberName;
 const SERVER_KEYS = Object.keys(sentServerFields).filter((key) => key !== 'server');
 const SERVER_ONLY_KEYS = Object.keys(sentServerFields).filter((key) => !(key in reportShape.entries));
 
-export function encodeReport(report: Report): SentReport {
-  const { servers, ...member } = report;
+/** Version 6 polls a member whose answer lacks this. */
+export const VERSION_6_ANSWER_FIELDS = { streams: true };
+
+/**
+ * The version of a request that names none. The members of 0.4.0 subscribe to nothing. Tools and proxies of earlier releases cannot be recognized.
+ * @param isRefusedRun the sender's own report has shown an unsupported version. The requests of 0.5.0 and 0.6.0 are alike.
+ */
+export function impliedRequestVersion(
+  { sender, subscribes }: { readonly sender: object | null; readonly subscribes?: string },
+  isRefusedRun: boolean,
+): number {
+  return impliedVersion(sender === null || (subscribes !== undefined && !isRefusedRun));
+}
+
+/** The version of a report that names none. */
+export function impliedReportVersion({ memory }: { readonly memory?: unknown }): number {
+  return impliedVersion(memory !== undefined);
+}
+
+export function toVersion6(report: Report): Version6Report {
+  const { protocol: _protocol, servers, ...fields } = report;
+  // Version 6 refuses a report without these two.
+  const member = { notes: noteTextsOf(report), hasObserverUser: true, ...fields };
   if (!isSharded(report.list)) {
     const { view, shard: _shard, appliedLedger: _ledger, isInDoubt: _isInDoubt, ...server } = servers[0];
     return Object.assign({ server: view && encodeView(view) }, server, member);
@@ -53,11 +78,11 @@ export function encodeReport(report: Report): SentReport {
   return { server: null, hasData, servers: servers.flatMap(encodeShardServer), ...member };
 }
 
-export function decodeReport(sent: SentReport): Report {
+export function fromVersion6(sent: Version6Report): Report {
   const servers = isSharded(sent.list)
     ? (sent.servers ?? []).map((server) => decodeShardServer(server, sent))
     : [decodeOnlyServer(sent)];
-  const report: Record<string, unknown> = {};
+  const report: Record<string, unknown> = { protocol: 6 };
   for (const [key, value] of Object.entries(sent))
     if (key in reportShape.entries && !SERVER_ONLY_KEYS.includes(key)) report[key] = value;
   return Object.assign(report as Report, { servers });
@@ -76,7 +101,7 @@ function encodeShardServer(server: ServerReport): SentShardServer[] {
 
 function decodeShardServer(
   { server, ...rest }: SentShardServer,
-  { name, trouble }: SentReport,
+  { name, trouble }: Version6Report,
 ): ServerReport {
   return renamed(
     Object.assign({ name, view: server && decodeView(server) }, rest, { trouble: rest.trouble ?? trouble }),
@@ -84,7 +109,7 @@ function decodeShardServer(
   );
 }
 
-function decodeOnlyServer(sent: SentReport): ServerReport {
+function decodeOnlyServer(sent: Version6Report): ServerReport {
   const { name, server, access } = sent;
   const record: Record<string, unknown> = {
     name,
@@ -92,7 +117,7 @@ function decodeOnlyServer(sent: SentReport): ServerReport {
     appliedLedger: access?.appliedLedger ?? null,
     isInDoubt: access?.isInDoubt === true,
   };
-  for (const key of SERVER_KEYS) record[key] = sent[key as keyof SentReport];
+  for (const key of SERVER_KEYS) record[key] = sent[key as keyof Version6Report];
   return record as ServerReport;
 }
 
@@ -109,7 +134,7 @@ function renamed(server: ServerReport, rename: Rename): ServerReport {
   const { view, fitness, typedNotes } = server;
   return Object.assign({}, server, {
     view: view && renamedView(view, rename),
-    fitness: fitness?.links ? { ...fitness, links: withNames(fitness.links, rename) } : fitness,
+    fitness: fitness && { ...fitness, links: withNames(fitness.links, rename) },
     typedNotes: typedNotes?.map((note) => renamedNote(note, rename)),
   });
 }
