@@ -240,9 +240,10 @@ async function run(
   const relays = await relaysFor(platform, flags);
   const directory = flags.dir === undefined ? null : await KeptDirectory.open(platform, flags.dir, roles);
   try {
-    const { summary, start } = makePlan({ command, directory, imported, relays });
+    const { summary, demoNote, start } = makePlan({ command, directory, imported, relays });
     return await up(platform, terminal, screen, {
       summary,
+      demoNote,
       start: async () => {
         const demonstration = await start((text) => screen.error(text));
         directory?.finish();

@@ -41,6 +41,8 @@ export interface PlanContext {
 /** The topology to start: its description, and the function that starts it. */
 export interface Plan {
   readonly summary: string;
+  /** What `--demo` has switched on. */
+  readonly demoNote?: string;
   /** @param warn prints a warning */
   readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
 }

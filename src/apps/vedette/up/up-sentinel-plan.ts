@@ -28,7 +28,10 @@ export interface UpSentinelFlags extends UpFlags {
 export function planSentinel(platform: Platform, flags: UpSentinelFlags, context: PlanContext): Plan {
   const { command, directory, imported, relays } = context;
   const kept = directory && readKeptSentinelTopology(platform.disk, directory.path);
-  if (directory === null || kept === null) return planNew(platform, withDemoFlags(flags), context);
+  if (directory === null || kept === null) {
+    const newFlags = withDemoFlags(flags);
+    return { ...planNew(platform, newFlags, context), ...demoNoteOf(newFlags) };
+  }
 
   const { servers, sentinels } = kept;
   const counts = { replicas: servers.length - 1, sentinels: sentinels.length };
@@ -68,6 +71,15 @@ export function planSentinel(platform: Platform, flags: UpSentinelFlags, context
 function withDemoFlags(flags: UpSentinelFlags): UpSentinelFlags {
   if (flags.demo !== true || flags.engine !== 'vedette') return flags;
   return { ...flags, fast: true, guards: true, ...(flags.replicas >= 2 ? { durable: true } : {}) };
+}
+
+/** Names the options that the demo runs with, because a Sentinel deployment does not behave like it by default. */
+function demoNoteOf({ demo, engine, durable }: UpSentinelFlags): Pick<Plan, 'demoNote'> {
+  if (demo !== true || engine !== 'vedette') return {};
+  const options = `--proxy, ${durable === true ? '--durable, ' : ''}--fast (no timeout for a dead master) and --guards`;
+  return {
+    demoNote: `runs with ${options}. vedette serve has them all by default; vedette-server and vedette-sentinel have only the guards.`,
+  };
 }
 
 function planNew(platform: Platform, flags: UpSentinelFlags, context: PlanContext): Plan {

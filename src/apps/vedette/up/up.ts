@@ -22,6 +22,8 @@ const URL_NOTICE = 'REDIS_URL names another server, so the command gets the URL 
 export interface UpOptions {
   /** Describes the topology. */
   readonly summary: string;
+  /** What `--demo` has switched on. */
+  readonly demoNote?: string | undefined;
   /** Starts the topology; only {@link up} closes it. */
   readonly start: () => Promise<Demonstration>;
   /** A shell command to run against the topology. */
@@ -98,7 +100,7 @@ async function show(
   platform: Platform,
   terminal: Terminal,
   screen: Screen,
-  { summary, isVerbose, hasCounter, page: wanted }: UpOptions,
+  { summary, demoNote, isVerbose, hasCounter, page: wanted }: UpOptions,
   { demonstration, site, tookMs }: Running,
   askedToEnd: Promise<void>,
 ): Promise<number> {
@@ -126,6 +128,7 @@ async function show(
     const durability = meaningOf([firstMaster, ...(await control.roles.replicasOf(firstMaster))]);
     screen.line(screen.colors.bold(`Ready in ${tookMs} ms: ${summary}`));
     screen.line();
+    if (demoNote !== undefined) screen.field('demo', demoNote);
     if (durability !== null) screen.field('durable', durability);
     if (page !== null) screen.field('page', page.url);
     demonstration.introduce(screen);
