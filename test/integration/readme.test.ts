@@ -1,17 +1,15 @@
 /** README.md: its first commands, its programs and its table of commands. */
 import { spawn } from 'node:child_process';
+import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
 import { NpmStart } from '../../scripts/npm-start.mjs';
 import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.mjs';
-import { waitUntil } from '../../src/apps/topologies/wait.js';
-import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { exampleOf, GuideProject, shellBlocks, textOf } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
 const PAGE = 'README.md';
 const LIMIT_MS = 120_000;
-const platform = createNodePlatform();
 const project = new GuideProject();
 
 afterAll(() => project.remove());
@@ -31,28 +29,28 @@ function run(name: string, program: string): Promise<string> {
   });
 }
 
-test('the programs find the topology that `npm start` starts', { timeout: LIMIT_MS }, async () => {
-  const [commands] = shellBlocks(PAGE) as [string];
-  expect(commands).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /);
-  const port = await freeFirstPort(3, 20_000);
-  const started = new NpmStart(['--port', String(port)], project.environment());
-  try {
-    await started.prints(/new Redis\(/);
-    const here = (name: string): string => exampleOf(PAGE, name).replace('26379', String(port + 20_000));
-    expect(await run('ioredis', here('ioredis'))).toBe('hello\n');
-    // A sentinel has half a second to reply, so a busy machine may need several attempts.
-    await waitUntil(platform, LIMIT_MS / 2, async () => {
+test(
+  '`npm start` names what it has switched on, and serves at its proxy',
+  { timeout: LIMIT_MS },
+  async () => {
+    const [commands] = shellBlocks(PAGE) as [string];
+    expect(commands).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /);
+    const port = await freeFirstPort(3, 20_000);
+    const started = new NpmStart(['--port', String(port)], project.environment());
+    try {
+      const [, proxyPort] = await started.prints(/^\s*proxy\s+127\.0\.0\.1:(\d+)\s/m);
+      await started.prints(/^\s*demo\s+runs with --proxy, --durable, --fast [^]*--guards/m);
+      const redis = new Redis(Number(proxyPort), '127.0.0.1');
       try {
-        const said = await run('discovery', here('discovery'));
-        return said.includes(`port: ${port} }`) ? null : said;
-      } catch (error) {
-        return String(error);
+        expect(await redis.set('greeting', 'hello')).toBe('OK');
+      } finally {
+        redis.disconnect();
       }
-    });
-  } finally {
-    await started.stop();
-  }
-});
+    } finally {
+      await started.stop();
+    }
+  },
+);
 
 test('the example for tests writes again after the failover', { timeout: LIMIT_MS }, async () => {
   const example = exampleOf(PAGE, 'test');
