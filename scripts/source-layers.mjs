@@ -37,7 +37,7 @@ export const LAYERS = {
   'src/apps': [['vedette-cli', 'topologies'], ['vedette'], ['embedding']],
 };
 
-/** Directories of pure decisions, which import no other directory and no package. */
+/** Directories of pure decisions, which import no other directory and no package but valibot. */
 const PURE = ['failover'];
 
 /** The names on the path from src/ to a file; null outside of src/. */
@@ -58,8 +58,8 @@ export function importProblem(file, specifier) {
   const from = segmentsOf(file);
   if (from === null) return null;
   const to = specifier.startsWith('.') ? segmentsOf(resolve(dirname(file), specifier)) : null;
-  if (PURE.includes(from[0]) && to?.[0] !== from[0])
-    return `src/${from[0]} is pure: it imports nothing from outside`;
+  if (PURE.includes(from[0]) && to?.[0] !== from[0] && specifier !== 'valibot')
+    return `src/${from[0]} is pure: it imports nothing from outside but valibot`;
   if (to === null) return specifier.startsWith('.') ? 'src/ imports no file from outside' : null;
   const depth = from.findIndex((name, index) => name !== to[index]);
   const parent = ['src', ...from.slice(0, depth)].join('/');

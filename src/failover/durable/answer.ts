@@ -2,28 +2,31 @@
  * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
  * a replica and its master in the handshake. A reader ignores the fields that it does not know.
  */
+import * as v from 'valibot';
 import { PROTOCOL_VERSION } from '../protocol-version.js';
-import { readDeclaration, type Declaration } from './declaration.js';
+import { declarationShape, type Declaration } from './declaration.js';
 import {
+  addressShape,
   formatAddress,
   formatRecord,
-  parseAddress,
   parseRecord,
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
-import { isObject, parseJsonObject } from './json-object.js';
-import {
-  compareTerms,
-  formatTerm,
-  parseMemberId,
-  parseMemberIds,
-  parseTerm,
-  type MemberId,
-  type Term,
-} from './term.js';
+import { NO_HISTORY, writtenHistory, type HistoryPosition } from './history.js';
+import { compareTerms, formatTerm, type MemberId, type Term } from './term.js';
 import { impliedAnswerVersion, VERSION_6_ANSWER_FIELDS } from './version-6.js';
+import {
+  decodeJson,
+  flagShape,
+  historyShape,
+  lenient,
+  memberIdShape,
+  memberIdsShape,
+  termShape,
+  textOf,
+  validItems,
+} from './shapes.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -135,89 +138,73 @@ export function formatAnswer(answer: GroupAnswer): string {
   });
 }
 
+const amountShape = v.pipe(v.number(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER));
+const optionalAmount = lenient(amountShape);
+const optionalFlag = lenient(
+  v.pipe(
+    v.boolean(),
+    v.transform((flag) => flag || undefined),
+  ),
+);
+
+const answerShape = v.object({
+  protocol: optionalAmount,
+  rules: v.optional(v.unknown()),
+  id: memberIdShape,
+  formerIds: memberIdsShape,
+  inheritedIds: memberIdsShape,
+  promised: termShape,
+  isMaster: v.boolean(),
+  isFollowing: v.boolean(),
+  record: v.nullable(textOf(parseRecord)),
+  offset: amountShape,
+  olderHistory: lenient(historyShape),
+  boundForMs: amountShape,
+  leaseMs: optionalAmount,
+  priority: optionalAmount,
+  masterSyncedOffset: optionalAmount,
+  slowSaveMs: optionalAmount,
+  handicap: optionalAmount,
+  isRestored: flagShape,
+  isRecovering: flagShape,
+  isLoading: flagShape,
+  isWitness: flagShape,
+  cannotSave: flagShape,
+  hasLostMaster: flagShape,
+  isInPreferredZone: optionalFlag,
+  isOutvoted: optionalFlag,
+  isMasterConnected: optionalFlag,
+  isLeaving: optionalFlag,
+  isEmpty: optionalFlag,
+  hasCopiedData: optionalFlag,
+  isIncumbent: optionalFlag,
+  isUnable: optionalFlag,
+  isStray: optionalFlag,
+  wasBehind: optionalFlag,
+  masterId: lenient(memberIdShape),
+  local: lenient(addressShape),
+  masterAddress: lenient(addressShape),
+  visitors: lenient(validItems(addressShape)),
+  listed: lenient(validItems(addressShape)),
+  declaration: lenient(declarationShape),
+  dissolved: lenient(validItems(v.object({ group: memberIdShape, term: termShape }))),
+});
+
 /** Null for any text that {@link formatAnswer} does not write. */
 export function parseAnswer(text: string): ReceivedAnswer | null {
-  const fields = parseJsonObject(text);
+  const fields = decodeJson(text, answerShape);
   if (fields === null) return null;
-  const id = parseMemberId(fields.id);
-  const formerIds = parseMemberIds(fields.formerIds);
-  const promised = parseTerm(fields.promised);
-  const record = typeof fields.record === 'string' ? parseRecord(fields.record) : null;
-  const { isMaster, isFollowing, offset, boundForMs } = fields;
-  if (id === null || promised === null) return null;
-  if (typeof isMaster !== 'boolean' || typeof isFollowing !== 'boolean') return null;
-  if (!isAmount(offset) || !isAmount(boundForMs)) return null;
-  if (record === null && fields.record !== null) return null;
-  return {
-    protocol: isAmount(fields.protocol) ? fields.protocol : impliedAnswerVersion(fields),
-    id,
-    formerIds,
-    inheritedIds: parseMemberIds(fields.inheritedIds),
-    promised,
-    isMaster,
-    isFollowing,
-    record,
-    history: readPlace(offset, fields.olderHistory, record),
-    boundForMs,
-    ...optionalFields(fields),
-  };
+  const { protocol, rules, offset, olderHistory = NO_HISTORY, visitors, ...answer } = fields;
+  const { record } = answer;
+  return Object.assign(answer, {
+    protocol: protocol ?? impliedAnswerVersion({ rules }),
+    history: record !== null && offset > 0 ? { term: record.term, offset } : olderHistory,
+    visitors: visitors?.slice(0, MOST_VISITORS),
+  });
 }
 
 /** `offset` is a place in the term of the record. So a history of another term has a field of its own. */
 function writtenPlace(history: HistoryPosition, record: GroupRecord | null): object {
   if (record !== null && compareTerms(history.term, record.term) === 0) return { offset: history.offset };
   return { offset: 0, olderHistory: history.offset === 0 ? undefined : writtenHistory(history) };
-}
-
-function readPlace(offset: number, olderHistory: unknown, record: GroupRecord | null): HistoryPosition {
-  if (record !== null && offset > 0) return { term: record.term, offset };
-  return readHistory(olderHistory) ?? NO_HISTORY;
-}
-
-function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { dissolved, visitors, listed, leaseMs, priority, masterSyncedOffset, slowSaveMs } = fields;
-  return {
-    leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
-    priority: isAmount(priority) ? priority : undefined,
-    masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,
-    slowSaveMs: isAmount(slowSaveMs) ? slowSaveMs : undefined,
-    isInPreferredZone: fields.isInPreferredZone === true || undefined,
-    handicap: isAmount(fields.handicap) ? fields.handicap : undefined,
-    isOutvoted: fields.isOutvoted === true || undefined,
-    isRestored: fields.isRestored === true,
-    isRecovering: fields.isRecovering === true,
-    isLoading: fields.isLoading === true,
-    isMasterConnected: fields.isMasterConnected === true || undefined,
-    isWitness: fields.isWitness === true,
-    isLeaving: fields.isLeaving === true || undefined,
-    isEmpty: fields.isEmpty === true || undefined,
-    hasCopiedData: fields.hasCopiedData === true || undefined,
-    isIncumbent: fields.isIncumbent === true || undefined,
-    isUnable: fields.isUnable === true || undefined,
-    isStray: fields.isStray === true || undefined,
-    wasBehind: fields.wasBehind === true || undefined,
-    cannotSave: fields.cannotSave === true,
-    masterId: parseMemberId(fields.masterId) ?? undefined,
-    hasLostMaster: fields.hasLostMaster === true,
-    local: parseAddress(fields.local) ?? undefined,
-    masterAddress: parseAddress(fields.masterAddress) ?? undefined,
-    visitors: parseAddresses(visitors)?.slice(0, MOST_VISITORS),
-    listed: parseAddresses(listed),
-    declaration: readDeclaration(fields.declaration),
-    dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
-  };
-}
-
-function parseAddresses(value: unknown): MemberAddress[] | undefined {
-  return Array.isArray(value) ? value.flatMap((each) => parseAddress(each) ?? []) : undefined;
-}
-
-function parseDissolved(value: unknown): DissolvedGroup[] {
-  if (!isObject(value)) return [];
-  const [group, term] = [parseMemberId(value.group), parseTerm(value.term)];
-  return group === null || term === null ? [] : [{ group, term }];
-}
-
-function isAmount(value: unknown): value is number {
-  return typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
 }

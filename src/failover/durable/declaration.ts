@@ -1,5 +1,6 @@
 /** The name and the wish with which a member of `vedette serve` starts its server or its witness. */
-import { isObject } from './json-object.js';
+import * as v from 'valibot';
+import { validItems } from './shapes.js';
 
 export interface NameList {
   /** The members that are to vote, in ascending order. */
@@ -13,14 +14,5 @@ export interface Declaration {
   readonly wish: NameList;
 }
 
-export function readNameList(value: unknown): NameList | undefined {
-  if (!isObject(value) || !Array.isArray(value.names) || typeof value.version !== 'number') return undefined;
-  const names = value.names.filter((name) => typeof name === 'string');
-  return { names, version: value.version };
-}
-
-export function readDeclaration(value: unknown): Declaration | undefined {
-  if (!isObject(value) || typeof value.name !== 'string') return undefined;
-  const wish = readNameList(value.wish);
-  return wish && { name: value.name, wish };
-}
+export const nameListShape = v.object({ names: validItems(v.string()), version: v.number() });
+export const declarationShape = v.object({ name: v.string(), wish: nameListShape });

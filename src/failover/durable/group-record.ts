@@ -7,18 +7,20 @@
  * Members change in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every
  * decision needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
-import { readNameList, type NameList } from './declaration.js';
-import { readHistory, writtenHistory, type HistoryPosition } from './history.js';
-import { isObject, parseJsonObject } from './json-object.js';
+import * as v from 'valibot';
+import { nameListShape, type NameList } from './declaration.js';
+import { writtenHistory, type HistoryPosition } from './history.js';
+import { compareTerms, formatTerm, parseMemberId, type MemberId, type Term } from './term.js';
 import {
-  compareTerms,
-  formatTerm,
-  parseMemberId,
-  parseMemberIds,
-  parseTerm,
-  type MemberId,
-  type Term,
-} from './term.js';
+  countShape,
+  decodeJson,
+  historyShape,
+  lenient,
+  memberIdShape,
+  memberIdsShape,
+  termShape,
+  textOf,
+} from './shapes.js';
 
 export interface MemberAddress {
   readonly host: string;
@@ -127,32 +129,46 @@ function writtenList(record: GroupRecord): object | undefined {
   return record.list && { rules: 3, ...record.list, voters };
 }
 
+export const addressShape = textOf(parseAddress);
+
+const membershipShape = v.object({
+  acknowledgements: countShape,
+  members: v.array(textOf(parseMember)),
+  local: lenient(v.record(v.string(), lenient(addressShape))),
+});
+
+export const recordShape: v.GenericSchema<unknown, GroupRecord> = v.pipe(
+  v.object({
+    group: memberIdShape,
+    term: termShape,
+    version: countShape,
+    master: memberIdShape,
+    ...membershipShape.entries,
+    former: v.optional(membershipShape),
+    rules: v.fallback(v.picklist([1, 2]), 1),
+    witnesses: memberIdsShape,
+    away: memberIdsShape,
+    since: lenient(historyShape),
+    list: lenient(
+      v.object({
+        dismissed: memberIdsShape,
+        ...nameListShape.entries,
+        voters: lenient(v.record(v.string(), lenient(v.string()))),
+      }),
+    ),
+  }),
+  v.transform(({ acknowledgements, members, local, former, since, list, ...fields }): GroupRecord =>
+    Object.assign(fields, readMembership({ acknowledgements, members, local }, list?.voters), {
+      former: former === undefined ? null : readMembership(former, list?.voters),
+      since: since ?? null,
+      list: list && { dismissed: list.dismissed, names: list.names, version: list.version },
+    }),
+  ),
+);
+
 /** Null for any text that {@link formatRecord} does not write. */
 export function parseRecord(text: string): GroupRecord | null {
-  const fields = parseJsonObject(text);
-  if (fields === null) return null;
-  const { group, term, version, master, former } = fields;
-  const listFields = isObject(fields.list) ? fields.list : {};
-  const list = readNameList(listFields);
-  const membership = readMembership(fields, listFields.voters);
-  const formerMembership = former === undefined ? null : readMembership(former, listFields.voters);
-  const ids = { group: parseMemberId(group), master: parseMemberId(master) };
-  const readTerm = parseTerm(term);
-  if (membership === null || ids.group === null || ids.master === null || readTerm === null) return null;
-  if (!isCount(version) || (former !== undefined && formerMembership === null)) return null;
-  return {
-    group: ids.group,
-    term: readTerm,
-    version,
-    master: ids.master,
-    ...membership,
-    former: formerMembership,
-    rules: fields.rules === 2 ? 2 : 1,
-    witnesses: parseMemberIds(fields.witnesses),
-    away: parseMemberIds(fields.away),
-    since: readHistory(fields.since),
-    list: list && { dismissed: parseMemberIds(listFields.dismissed), ...list },
-  };
+  return decodeJson(text, recordShape);
 }
 
 export function formatAddress({ host, port }: MemberAddress): string {
@@ -164,7 +180,9 @@ export function parseAddress(text: unknown): MemberAddress | null {
   if (typeof text !== 'string') return null;
   const colon = text.lastIndexOf(':');
   const port = Number(text.slice(colon + 1));
-  return colon === -1 || !isCount(port) || port > 65535 ? null : { host: text.slice(0, colon), port };
+  return colon === -1 || !v.is(countShape, port) || port > 65535
+    ? null
+    : { host: text.slice(0, colon), port };
 }
 
 function written({ acknowledgements, members }: Membership): WrittenMembership {
@@ -178,22 +196,16 @@ function written({ acknowledgements, members }: Membership): WrittenMembership {
   };
 }
 
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
-}
-
-function readMembership(value: unknown, names: unknown): Membership | null {
-  if (!isObject(value) || !isCount(value.acknowledgements) || !Array.isArray(value.members)) return null;
-  const members: GroupMember[] = [];
-  for (const text of value.members as unknown[]) {
-    const member = typeof text === 'string' ? parseMember(text) : null;
-    if (member === null) return null;
-    const local = isObject(value.local) ? parseAddress(value.local[member.id]) : null;
-    const name = isObject(names) ? names[member.id] : undefined;
-    const named = typeof name === 'string' ? { name, ...member } : member;
-    members.push(local === null ? named : { local, ...named });
-  }
-  return { acknowledgements: value.acknowledgements, members };
+function readMembership(
+  { acknowledgements, members, local: locals }: v.InferOutput<typeof membershipShape>,
+  names?: Readonly<Record<string, string | undefined>>,
+): Membership {
+  const complete = (member: GroupMember): GroupMember => {
+    const [name, local] = [names?.[member.id], locals?.[member.id]];
+    const named = name === undefined ? member : { name, ...member };
+    return local === undefined ? named : { local, ...named };
+  };
+  return { acknowledgements, members: members.map(complete) };
 }
 
 function parseMember(text: string): GroupMember | null {

@@ -34,15 +34,6 @@ export function writtenHistory({ term, offset }: HistoryPosition): { term: strin
   return { term: formatTerm(term), offset };
 }
 
-/** Null for a value that {@link writtenHistory} does not return. */
-export function readHistory(value: unknown): HistoryPosition | null {
-  const { term: text, offset } = (value ?? {}) as Record<string, unknown>;
-  const term = parseTerm(text);
-  return term !== null && typeof offset === 'number' && Number.isSafeInteger(offset) && offset >= 0
-    ? { term, offset }
-    : null;
-}
-
 /** The term as snapshots and logs store it. It names the group, because the terms of two groups are not comparable. */
 export function storedTerm({ term, group }: { readonly term: Term; readonly group: MemberId }): string {
   return `${formatTerm(term)}@${group}`;

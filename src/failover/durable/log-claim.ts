@@ -4,10 +4,11 @@
  * The group file has a claim about the server's data files. The server acknowledges nothing that would make a claim false which
  * may be on disk. After a restart the copy is whole if the claim still holds, and recovering otherwise.
  */
-import { compareHistories, readHistory, writtenHistory, type HistoryPosition } from './history.js';
-import { isObject } from './json-object.js';
+import * as v from 'valibot';
+import { compareHistories, writtenHistory, type HistoryPosition } from './history.js';
 import type { SaveProgress } from './save-progress.js';
 import type { LoadedDataset, LogFacts } from './steps.js';
+import { historyShape, lenient } from './shapes.js';
 
 export type LogClaim =
   /** Each acknowledged write was given to the kernel first. That holds while the kernel keeps its cache. */
@@ -137,13 +138,17 @@ export function writtenClaim(claim: LogClaim | null): object | undefined {
     : (claim ?? undefined);
 }
 
-/** Null for a value that is no claim. The copy is then recovering. */
-export function readClaim(value: unknown): LogClaim | null {
-  if (!isObject(value)) return null;
-  const { kind, log, cache } = value;
-  const history = readHistory(value.history);
-  if (kind === 'stopped' && history !== null) return { kind, history };
-  if (typeof log !== 'string') return null;
-  if (kind === 'synced' || kind === 'journaled') return { kind: 'synced', log };
-  return kind === 'written' && typeof cache === 'string' ? { kind, log, cache } : null;
-}
+/** Undefined for a value that is no claim. The copy is then recovering. */
+export const claimShape = lenient<LogClaim>(
+  v.union([
+    v.object({ kind: v.literal('stopped'), history: historyShape }),
+    v.object({ kind: v.literal('written'), log: v.string(), cache: v.string() }),
+    v.object({
+      kind: v.pipe(
+        v.picklist(['synced', 'journaled']),
+        v.transform(() => 'synced' as const),
+      ),
+      log: v.string(),
+    }),
+  ]),
+);

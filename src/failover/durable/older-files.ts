@@ -1,9 +1,10 @@
 /** The files of 0.2.0 and before store no term with the data. Their group file says where the terms begin instead. */
+import * as v from 'valibot';
 import type { GroupRecord } from './group-record.js';
-import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
-import { isObject } from './json-object.js';
+import { NO_HISTORY, writtenHistory, type HistoryPosition } from './history.js';
 import type { LoadedDataset } from './steps.js';
 import { NO_TERM, type Term } from './term.js';
+import { historyShape, lenient, validItems } from './shapes.js';
 
 interface TermStart extends HistoryPosition {
   readonly replicationId: string;
@@ -27,22 +28,14 @@ export function writtenOlderState({ termStarts, ...offsets }: OlderState): objec
   return { ...offsets, termStarts: termStarts?.map((start) => ({ ...start, ...writtenHistory(start) })) };
 }
 
-/** Null if a field is missing that all releases write. */
-export function readOlderState(fields: Record<string, unknown>): OlderState | null {
-  const { recordOffset, loggedFromOffset, termStarts } = fields;
-  if (!Number.isSafeInteger(recordOffset)) return null;
-  return {
-    recordOffset: recordOffset as number,
-    loggedFromOffset: Number.isSafeInteger(loggedFromOffset) ? (loggedFromOffset as number) : null,
-    termStarts: Array.isArray(termStarts) ? termStarts.flatMap(readTermStart) : undefined,
-  };
-}
+const offsetShape = v.pipe(v.number(), v.safeInteger());
 
-function readTermStart(value: unknown): TermStart[] {
-  const position = readHistory(value);
-  if (position === null || !isObject(value) || typeof value.replicationId !== 'string') return [];
-  return [{ ...position, replicationId: value.replicationId }];
-}
+/** The fields of an {@link OlderState} in a group file. */
+export const olderStateEntries = {
+  recordOffset: offsetShape,
+  loggedFromOffset: v.fallback(v.nullable(offsetShape), null),
+  termStarts: lenient(validItems(v.object({ ...historyShape.entries, replicationId: v.string() }))),
+};
 
 /** Whether the server was a master whose log has all writes that it has acknowledged. */
 export function hasLoggedAll({ loggedFromOffset }: OlderState, dataset: LoadedDataset | null): boolean {

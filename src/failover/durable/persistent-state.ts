@@ -1,17 +1,10 @@
 /** The state that a voter of a durable group keeps over a restart, and its text in `durable-group-file`. */
-import { formatRecord, parseRecord, type GroupRecord } from './group-record.js';
-import { parseJsonObject } from './json-object.js';
-import { readClaim, writtenClaim, type LogClaim } from './log-claim.js';
-import { readOlderState, writtenOlderState, type OlderState } from './older-files.js';
-import {
-  formatTerm,
-  NO_TERM,
-  parseMemberId,
-  parseMemberIds,
-  parseTerm,
-  type MemberId,
-  type Term,
-} from './term.js';
+import * as v from 'valibot';
+import { formatRecord, recordShape, type GroupRecord } from './group-record.js';
+import { claimShape, writtenClaim, type LogClaim } from './log-claim.js';
+import { olderStateEntries, writtenOlderState, type OlderState } from './older-files.js';
+import { formatTerm, NO_TERM, type MemberId, type Term } from './term.js';
+import { decodeJson, lenient, memberIdShape, memberIdsShape, termShape } from './shapes.js';
 
 export interface PersistentState {
   readonly id: MemberId;
@@ -45,31 +38,39 @@ export function formatState(state: PersistentState, origin?: string): string {
 
 /** The text of a state whose server starts as a recovering one. */
 export function withoutClaim(text: string): string {
-  const fields = parseJsonObject(text);
+  const fields = decodeJson(text, v.looseObject({}));
   return fields === null ? text : `${JSON.stringify({ ...fields, claim: undefined }, null, 2)}\n`;
 }
 
 export function withoutWrittenClaim(text: string): string {
-  return readClaim(parseJsonObject(text)?.claim)?.kind === 'written' ? withoutClaim(text) : text;
+  return decodeJson(text, v.object({ claim: claimShape }))?.claim?.kind === 'written'
+    ? withoutClaim(text)
+    : text;
 }
+
+const stateShape = v.object({
+  member: memberIdShape,
+  formerMember: lenient(memberIdShape),
+  formerMembers: v.nullish(memberIdsShape),
+  inheritedMembers: memberIdsShape,
+  promised: v.nullish(termShape),
+  record: v.nullable(recordShape),
+  claim: claimShape,
+  ...olderStateEntries,
+});
 
 /** Null for text that no release writes. */
 export function parseState(text: string): PersistentState | null {
-  const fields = parseJsonObject(text);
+  const fields = decodeJson(text, stateShape);
   if (fields === null) return null;
-  const id = parseMemberId(fields.member);
-  const promised = typeof fields.promised === 'string' ? parseTerm(fields.promised) : NO_TERM;
-  const record = parseRecord(JSON.stringify(fields.record ?? null));
-  const older = readOlderState(fields);
-  if (id === null || promised === null || older === null) return null;
-  if (record === null && fields.record !== null) return null;
+  const { member, formerMember, formerMembers, inheritedMembers, promised, record, claim, ...older } = fields;
   return {
-    id,
-    formerIds: parseMemberIds(fields.formerMembers ?? [fields.formerMember]),
-    inheritedIds: parseMemberIds(fields.inheritedMembers),
-    promised,
+    id: member,
+    formerIds: formerMembers ?? (formerMember === undefined ? [] : [formerMember]),
+    inheritedIds: inheritedMembers,
+    promised: promised ?? NO_TERM,
     record,
-    claim: readClaim(fields.claim),
+    claim: claim ?? null,
     older,
   };
 }

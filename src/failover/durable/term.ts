@@ -30,11 +30,6 @@ export function parseMemberId(text: unknown): MemberId | null {
   return typeof text === 'string' && MEMBER_ID.test(text) ? (text as MemberId) : null;
 }
 
-/** The valid ids in a list. Empty for a value that is no list. */
-export function parseMemberIds(list: unknown): MemberId[] {
-  return Array.isArray(list) ? list.flatMap((text) => parseMemberId(text) ?? []) : [];
-}
-
 /** Negative if `a` is earlier than `b`, 0 if they are the same. */
 export function compareTerms(a: Term, b: Term): number {
   if (a.number !== b.number) return a.number - b.number;

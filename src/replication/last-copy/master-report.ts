@@ -1,6 +1,7 @@
 /** What a replica learns about its master's dataset before PSYNC, and the texts in which it travels. Pure. */
+import * as v from 'valibot';
 import { countKeys, type InfoFields, type KeyCounts } from '../../client/info.js';
-import { parseJsonObject } from '../../failover/durable/json-object.js';
+import { decodeJson, flagShape } from '../../failover/durable/shapes.js';
 import { formatHistories, historiesInInfo, parseHistories } from '../dataset/histories.js';
 import type { PreviousHistory } from '../identity.js';
 
@@ -32,26 +33,25 @@ export function formatReport(histories: readonly PreviousHistory[], process: Mas
   return JSON.stringify({ histories: formatHistories(histories), ...facts, ...keys });
 }
 
+const reportShape = v.object({
+  histories: v.pipe(v.string(), v.transform(parseHistories), v.nonEmpty()),
+  runId: v.string(),
+  uptimeMs: v.number(),
+  isMaster: flagShape,
+  isPromoted: flagShape,
+  hasLoadedLog: flagShape,
+  hasStartedEmpty: flagShape,
+  hasChanges: flagShape,
+  total: v.number(),
+  persistent: v.number(),
+});
+
 /** Null for any text that {@link formatReport} does not write. */
 export function parseReport(text: string): MasterReport | null {
-  const fields = parseJsonObject(text) ?? {};
-  const { runId, uptimeMs, total, persistent } = fields;
-  const histories = typeof fields.histories === 'string' ? parseHistories(fields.histories) : [];
-  if (histories.length === 0 || typeof runId !== 'string' || typeof uptimeMs !== 'number') return null;
-  if (typeof total !== 'number' || typeof persistent !== 'number') return null;
-  return {
-    histories,
-    process: {
-      runId,
-      uptimeMs,
-      isMaster: fields.isMaster === true,
-      isPromoted: fields.isPromoted === true,
-      hasLoadedLog: fields.hasLoadedLog === true,
-      hasStartedEmpty: fields.hasStartedEmpty === true,
-      hasChanges: fields.hasChanges === true,
-      keys: { total, persistent },
-    },
-  };
+  const fields = decodeJson(text, reportShape);
+  if (fields === null) return null;
+  const { histories, total, persistent, ...facts } = fields;
+  return { histories, process: { keys: { total, persistent }, ...facts } };
 }
 
 /** The report of a stock server. Null if its INFO lacks the fields. */
