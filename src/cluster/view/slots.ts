@@ -65,6 +65,12 @@ export class SlotSet {
     return set;
   }
 
+  static where(isMember: (slot: number) => boolean): SlotSet {
+    const set = new SlotSet();
+    for (let slot = 0; slot < SLOT_COUNT; slot++) if (isMember(slot)) set.add(slot);
+    return set;
+  }
+
   static all(): SlotSet {
     return new SlotSet(new Uint8Array(SLOT_BITMAP_BYTES).fill(0xff));
   }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseMemberName, shardPorts } from '../../../src/member/model/member-list.js';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { sparedLosses } from '../../../src/operations/backup/format/lineage.js';
-import { slotMask } from '../../../src/operations/backup/restoring/dataset.js';
+import { slotSetOf } from '../../../src/operations/backup/slot-owners.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { MemoryPlace } from '../../support/memory-place.js';
 import { call, formed } from '../../support/served-calls.js';
@@ -87,7 +87,7 @@ test(
     await backups.backUp(cluster, 0);
     const [{ slots }] = await losses();
     expect(slots).toEqual([[0, 8191]]);
-    await backups.restore({ ...cluster, login: LOGIN }, { slots: slotMask(slots!), replaces: false });
+    await backups.restore({ ...cluster, login: LOGIN }, { slots: slotSetOf(slots!), replaces: false });
     expect(call(world, survivor, 'DBSIZE')).toBe(10);
   },
 );

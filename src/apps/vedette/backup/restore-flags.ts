@@ -1,5 +1,5 @@
 /** The parsed options of `vedette backups` and `vedette restore`. */
-import type { SlotMask } from '../../../client/slot-owners.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import type { ServerFlags } from './server-flags.js';
 
 export interface ListingFlags {
@@ -17,7 +17,7 @@ export interface RestoreFlags extends ServerFlags {
   readonly until?: number;
   readonly toFile?: string;
   readonly match?: string;
-  readonly slots?: SlotMask;
+  readonly slots?: SlotSet;
   readonly replace?: true;
   readonly replaceUsers?: true;
   readonly dataOnly?: true;

@@ -1,16 +1,18 @@
 /** Turns the states of the masters into those of a checkpoint. Pure. */
 import { formatAddress } from '../../../client/address.js';
 import { parseHistories } from '../../../replication/dataset/histories.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import type { ShardState, SlotRanges } from '../format/types.js';
 import { isNode, type NodeState, type ServerState } from '../taking/server-state.js';
 import {
   assignedSlots,
   NO_OWNER,
   ownersOf,
-  rangesIn,
   settledSlots,
+  slotSetOf,
+  storedRanges,
   targetOf,
-} from '../../../client/slot-owners.js';
+} from '../slot-owners.js';
 
 /**
  * @param again the masters' states from a second look, which began after the first one had ended; null if there was none
@@ -26,13 +28,13 @@ export function shardStates(
   if (nodes.length === 0)
     return masters.map((master) => ({ ...positionOf(master), slots: null, arriving: null }));
   const [owners, assigned, settled] = [ownersOf(nodes), assignedSlots(nodes), nodes.map(settledSlots)];
-  for (const [first, last] of silent) assigned.fill(0, first, last + 1);
+  assigned.deleteAll(slotSetOf(silent));
   const later = nodes.map(({ replid }) => again?.filter(isNode).find((node) => node.replid === replid));
   const targets = new Map<number, number>();
   let laterOwners: Int16Array | null = null;
   for (let slot = 0; slot < owners.length; slot++) {
     const owner = owners[slot];
-    if (owner === NO_OWNER ? assigned[slot] === 0 : settled[owner][slot] === 1) continue;
+    if (owner === NO_OWNER ? !assigned.has(slot) : settled[owner].has(slot)) continue;
     if (!later.every((node): node is NodeState => node !== undefined)) return null;
     laterOwners ??= ownersOf(later);
     const laterOwner = laterOwners[slot];
@@ -46,10 +48,12 @@ export function shardStates(
   }
   const receivers = new Set(targets.values());
   return nodes.flatMap((node, index) => {
-    const slots = rangesIn((slot) => owners[slot] === index);
+    const slots = storedRanges(SlotSet.where((slot) => owners[slot] === index));
     const offset = receivers.has(index) ? later[index]?.offset : undefined;
     const arriving =
-      offset === undefined ? null : { offset, slots: rangesIn((slot) => targets.get(slot) === index) };
+      offset === undefined
+        ? null
+        : { offset, slots: storedRanges(SlotSet.where((slot) => targets.get(slot) === index)) };
     return slots.length === 0 && arriving === null ? [] : [{ ...positionOf(node), slots, arriving }];
   });
 }

@@ -1,5 +1,6 @@
 /** The moments that a place can restore, and the faults that show without reading its data. */
 import { counted } from '../../../base/text/format.js';
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
@@ -16,8 +17,9 @@ import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../for
 import type { Manifest, Mark, RestoreMark, Silence, SlotRanges } from '../format/types.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
 import type { Place } from '../place.js';
-import { slotMask, walkPart } from '../restoring/dataset.js';
+import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
+import { slotSetOf } from '../slot-owners.js';
 
 const MOST_COUNTED_BYTES = 64 * 1024;
 
@@ -126,8 +128,8 @@ export function keysOf({ files }: Manifest): number | null {
 /** Tells of the slots of a cluster that are in none of the ranges; null if there are none. @param parts null for all slots */
 export function unownedSlotsText(parts: readonly (SlotRanges | null)[]): string | null {
   if (parts.includes(null)) return null;
-  const { length } = slotMask(parts.flatMap((slots) => slots ?? [])).filter((isOwned) => isOwned === 0);
-  return length === 0 ? null : `lacks ${counted(length, 'slot')} without a master`;
+  const count = SLOT_COUNT - slotSetOf(parts.flatMap((slots) => slots ?? [])).size;
+  return count === 0 ? null : `lacks ${counted(count, 'slot')} without a master`;
 }
 
 /** For a backup of {@link suddenlyEmpty}. */

@@ -3,8 +3,8 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { isWholeDataset, type TargetMark } from '../../../instance/migration/restore-marks.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { findMasters } from '../taking/masters.js';
+import { slotSetOf } from '../slot-owners.js';
 import { closing } from './attempts.js';
-import { slotMask } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { Masters, type Master, type RestoreTarget } from './masters.js';
 import { STAGING_PREFIX } from './missing-key-sender.js';
@@ -80,6 +80,6 @@ async function unlinkAll({ link }: Master, pattern: string, slots: TargetMark['s
     for (const key of keys) link.send(['UNLINK', key]);
     count += keys.length;
   };
-  await scanKeys(link, pattern, unlink, slots === null ? undefined : slotMask(slots));
+  await scanKeys(link, pattern, unlink, slots === null ? undefined : slotSetOf(slots));
   return count;
 }

@@ -2,7 +2,7 @@
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
-import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { hasCode } from '../errors.js';
 import { counted } from '../../../base/text/format.js';
 import { decodeAccess, findAccess } from '../format/access.js';
@@ -27,7 +27,8 @@ import {
 import { formatSlots } from '../listing/datasets.js';
 import { isSameDeployment } from '../ownership.js';
 import type { Place } from '../place.js';
-import { slotMask, type Dataset, type Part, type Source } from './dataset.js';
+import { slotSetOf, storedRanges } from '../slot-owners.js';
+import type { Dataset, Part, Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { ReplayedServer } from './replayed-server.js';
 
@@ -111,14 +112,11 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
 }
 
 /** Only the stream of the marker's shard shows that a whole restore was incomplete. */
-function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotMask): boolean {
-  const markerSlot = steps.length === 0 ? -1 : keySlot(MARKER_KEY);
-  return (
-    (slots ?? snapshot.slots)?.some(
-      ([first, last]) =>
-        wanted.subarray(first, last + 1).includes(1) || (first <= markerSlot && markerSlot <= last),
-    ) ?? true
-  );
+function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotSet): boolean {
+  const ranges = slots ?? snapshot.slots;
+  if (ranges === null) return true;
+  const held = slotSetOf(ranges);
+  return held.intersection(wanted).size > 0 || (steps.length > 0 && held.has(keySlot(MARKER_KEY)));
 }
 
 function lastWithKeysBefore(catalog: Catalog, atMs: number): number | undefined {
@@ -136,15 +134,15 @@ function lastWithKeysBefore(catalog: Catalog, atMs: number): number | undefined 
 
 function silenceOf(
   { silent, parts }: RestorePlan,
-  wanted: SlotMask | undefined,
+  wanted: SlotSet | undefined,
   isLast: boolean,
 ): Dataset['silence'] {
   if (silent === undefined) return undefined;
-  const isSilent = slotMask(silent.slots).map((is, slot) => is & (wanted?.[slot] ?? 1));
-  if (!isSilent.includes(1)) return undefined;
-  const restored = slotMask(parts.flatMap(({ slots }) => slots ?? []));
-  const subject = `The slots ${formatSlots(rangesIn((slot) => isSilent[slot] === 1))} did not answer at this restore point`;
-  if (silent.sinceMs === null || isSilent.some((is, slot) => is > restored[slot]))
+  const missing = slotSetOf(silent.slots).intersection(wanted ?? SlotSet.all());
+  if (missing.size === 0) return undefined;
+  const restored = slotSetOf(parts.flatMap(({ slots }) => slots ?? []));
+  const subject = `The slots ${formatSlots(storedRanges(missing))} did not answer at this restore point`;
+  if (silent.sinceMs === null || !missing.isSubsetOf(restored))
     return { text: `${subject}, and it lacks their keys.`, isAcceptable: false };
   return {
     text: `${subject}, so their keys are those of ${formatMoment(silent.sinceMs)}.`,
@@ -201,7 +199,7 @@ function partOf(platform: Platform, place: Place, part: PlanPart, timeMs: number
   let replayed: Promise<ReplayedServer> | null = null;
   return {
     name: snapshotName(snapshot.id, snapshot.name),
-    slots: part.slots === null ? null : slotMask(part.slots),
+    slots: part.slots === null ? null : slotSetOf(part.slots),
     isChecked: true,
     async *read() {
       if (steps.length === 0) yield* readSnapshot(place, snapshot);

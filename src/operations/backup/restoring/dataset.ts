@@ -1,5 +1,4 @@
 /** The data of one moment as snapshots, whatever their source, and the walk over their keys. */
-import type { SlotMask } from '../../../client/slot-owners.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../../base/resp/glob.js';
@@ -9,6 +8,7 @@ import {
   type EntrySink,
   type RawEntry,
 } from '../../../engine/persistence/rdb/entry-scanner.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import { isMarker } from '../format/restore-marker.js';
 import type { Loss } from '../format/lineage.js';
 import type { DatasetIdentity, DatasetLabel } from '../../../replication/dataset/identity.js';
@@ -20,7 +20,7 @@ export interface Part {
   /** For errors. */
   readonly name: string;
   /** 1 for each slot whose keys count; null: all keys count. */
-  readonly slots: Uint8Array | null;
+  readonly slots: SlotSet | null;
   /** Whether {@link read} finds damage by itself, so that the snapshot's own checksum is not needed. */
   readonly isChecked: boolean;
   /** May be called several times. Fails at the latest after the last chunk if the bytes are wrong. */
@@ -57,7 +57,7 @@ export interface Source {
    * @param untilMs null for the newest moment
    * @param slots parts without any of these slots may be left out
    */
-  open(untilMs: number | null, slots?: SlotMask): Promise<Dataset>;
+  open(untilMs: number | null, slots?: SlotSet): Promise<Dataset>;
   /** Called when the datasets are no longer read. */
   close?(): Promise<void>;
 }
@@ -65,7 +65,7 @@ export interface Source {
 export interface Selection {
   /** Bytes; null for all keys and the functions. */
   readonly pattern: string | null;
-  readonly slots?: SlotMask;
+  readonly slots?: SlotSet;
   /** Keys that expire before this time are left out. */
   readonly nowMs: number;
 }
@@ -139,20 +139,13 @@ export function asChecked(dataset: Dataset): Dataset {
   return { ...dataset, parts: dataset.parts.map((part) => ({ ...part, isChecked: true })) };
 }
 
-/** 1 for each slot of the ranges, whose ends are included. */
-export function slotMask(ranges: readonly (readonly [first: number, last: number])[]): Uint8Array {
-  const mask = new Uint8Array(SLOT_COUNT);
-  for (const [first, last] of ranges) mask.fill(1, first, last + 1);
-  return mask;
-}
-
 /** Remembers the keys of the slots that are in several parts. */
 class SharedSlots {
   private readonly partCounts = new Uint16Array(SLOT_COUNT);
   private readonly seen = new BytesSet();
 
   constructor(parts: readonly Part[]) {
-    for (const { slots } of parts) slots?.forEach((count, slot) => (this.partCounts[slot] += count));
+    for (const { slots } of parts) for (const slot of slots ?? []) this.partCounts[slot]++;
   }
 
   isRepeated(slot: number, entry: RawEntry): boolean {
@@ -168,7 +161,7 @@ class Selector implements EntrySink {
   private database = -1;
 
   constructor(
-    private readonly slots: Uint8Array | null,
+    private readonly slots: SlotSet | null,
     private readonly shared: SharedSlots,
     private readonly selection: Selection,
     private readonly visitor: Visitor,
@@ -181,13 +174,13 @@ class Selector implements EntrySink {
     const { bytes, start, end } = entry.key;
     if (slots !== null) {
       const slot = slotOfRange(bytes, start, end);
-      if (slots[slot] === 0 || this.shared.isRepeated(slot, entry)) return;
+      if (!slots.has(slot) || this.shared.isRepeated(slot, entry)) return;
     }
     if (isMarker(bytes, start, end)) {
       contents.hasMarker = true;
       return;
     }
-    if (wanted?.[slotOfRange(bytes, start, end)] === 0) return;
+    if (wanted?.has(slotOfRange(bytes, start, end)) === false) return;
     if (pattern !== null && !rangeMatchesGlob(pattern, bytes, start, end)) return;
     if (entry.expiresAtMs !== -1 && entry.expiresAtMs <= nowMs) {
       contents.expiredKeys++;

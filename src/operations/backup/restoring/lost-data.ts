@@ -1,9 +1,10 @@
 /** Keeps a restore from taking the successor of lost data for those data. Pure. */
-import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import { overlap, type Loss } from '../format/lineage.js';
 import { describeLost, lossWarning, optionsFor } from '../listing/datasets.js';
 import { formatMoment } from '../listing/overview.js';
-import { slotMask, type Contents, type Dataset } from './dataset.js';
+import { slotSetOf, storedRanges } from '../slot-owners.js';
+import type { Contents, Dataset } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
 
@@ -43,10 +44,10 @@ export function checkLosses(
  * latest restore point lacks the very keys that are wanted.
  * @throws RestoreError if it is unknown whether the shard has lost its data
  */
-export function lossToRepair(latest: Dataset, wanted: SlotMask): Loss | undefined {
+export function lossToRepair(latest: Dataset, wanted: SlotSet): Loss | undefined {
   // The slots of intact shards must not go back in time unasked.
   const loss = lossesIn(latest, wanted).findLast(
-    (each) => !each.isSettled && hasAll(lostSlots(each), wanted),
+    (each) => !each.isSettled && wanted.isSubsetOf(lostSlots(each)),
   );
   if (loss?.relation !== 'unknown') return loss;
   throw new RestoreError(
@@ -56,15 +57,11 @@ export function lossToRepair(latest: Dataset, wanted: SlotMask): Loss | undefine
   );
 }
 
-export function hasAll(slots: SlotMask, wanted: SlotMask): boolean {
-  return wanted.every((isWanted, slot) => isWanted <= slots[slot]);
+export function lostSlots({ shards }: Loss): SlotSet {
+  return slotSetOf(shards.flatMap(({ slots }) => slots ?? []));
 }
 
-export function lostSlots({ shards }: Loss): SlotMask {
-  return slotMask(shards.flatMap(({ slots }) => slots ?? []));
-}
-
-function lossesIn({ losses = [] }: Dataset, wanted: SlotMask | undefined): Loss[] {
-  const ranges = wanted === undefined ? null : rangesIn((slot) => wanted[slot] === 1);
+function lossesIn({ losses = [] }: Dataset, wanted: SlotSet | undefined): Loss[] {
+  const ranges = wanted === undefined ? null : storedRanges(wanted);
   return losses.filter(({ slots }) => overlap(slots, ranges));
 }

@@ -7,10 +7,11 @@ import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { parseMarks, RESTORE_COMMAND, type TargetMark } from '../../../instance/migration/restore-marks.js';
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { identityInInfo } from '../../../replication/dataset/info-fields.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
-import { NO_OWNER, ownersOf, type SlotMask } from '../../../client/slot-owners.js';
+import { NO_OWNER, ownersOf } from '../slot-owners.js';
 import { RestoreError } from './errors.js';
 import { TargetLink, textOf } from './target-link.js';
 
@@ -146,16 +147,16 @@ export async function untilFreed(
     await delay(timers, FREEING_PAUSE_MS);
 }
 
-function ownersAmong(states: ServerState[], slots: SlotMask | undefined): ServerState[] {
+function ownersAmong(states: ServerState[], slots: SlotSet | undefined): ServerState[] {
   if (slots === undefined || !states.every(isNode)) return states;
-  const owners = new Set(ownersOf(states).filter((_, slot) => slots[slot] === 1));
+  const owners = new Set(ownersOf(states).filter((_, slot) => slots.has(slot)));
   return states.filter((_, index) => owners.has(index));
 }
 
 /** Slots that are not wanted get no master. */
-function indexBySlotOf(states: readonly ServerState[], wanted: SlotMask | undefined): Int16Array {
+function indexBySlotOf(states: readonly ServerState[], wanted: SlotSet | undefined): Int16Array {
   if (!states.every(isNode)) return new Int16Array(SLOT_COUNT);
-  const isWanted = (slot: number): boolean => wanted?.[slot] !== 0;
+  const isWanted = (slot: number): boolean => wanted?.has(slot) ?? true;
   for (const { myself, address } of states) {
     const slot = [...myself.migrating.keys(), ...myself.importing.keys()].find(isWanted);
     if (slot !== undefined)

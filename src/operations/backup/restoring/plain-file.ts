@@ -1,4 +1,5 @@
 /** RDB files as the source of a restore. Several files are merged, as those of the shards of a cluster. */
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { fileBlocks } from '../../check/file-blocks.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { isError } from '../../../base/platform/is-error.js';
@@ -70,13 +71,13 @@ async function refuseRepetitions(parts: readonly Part[], pattern: string | null)
   const [keyCounts, partCounts] = [new Float64Array(SLOT_COUNT), new Float64Array(SLOT_COUNT)];
   const libraries = new Map<string, string>();
   for (const part of parts) {
-    const has = new Uint8Array(SLOT_COUNT);
+    const used = new SlotSet();
     const { functions } = await walk(part, (entry) => {
       const slot = slotOf(entry);
       keyCounts[slot]++;
-      has[slot] = 1;
+      used.add(slot);
     });
-    has.forEach((count, slot) => (partCounts[slot] += count));
+    for (const slot of used) partCounts[slot]++;
     for (const [library, source] of functions) {
       if ((libraries.get(library) ?? source) !== source)
         throw new RestoreError(

@@ -1,5 +1,5 @@
 /** The input and the result of a restore, whatever its target. */
-import type { SlotMask } from '../../../client/slot-owners.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import type { AccessReport } from './access-plan.js';
 import type { Contents, Source } from './dataset.js';
 
@@ -10,7 +10,7 @@ export interface RestoreRequest {
   /** Bytes. Only keys that match it are restored, and only they count as the target's data. */
   readonly pattern: string | null;
   /** Only the keys of these slots are restored. */
-  readonly slots?: SlotMask;
+  readonly slots?: SlotSet;
   readonly replaces: boolean;
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */

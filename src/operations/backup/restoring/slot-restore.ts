@@ -6,14 +6,15 @@
 import type { Platform } from '../../../base/platform/platform.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { rangesIn, type SlotMask } from '../../../client/slot-owners.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import { formatMoment } from '../listing/overview.js';
 import { findMasters } from '../taking/masters.js';
+import { storedRanges } from '../slot-owners.js';
 import { Attempts, closing } from './attempts.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { unfit } from './errors.js';
-import { hasAll, lossToRepair, lostSlots } from './lost-data.js';
+import { lossToRepair, lostSlots } from './lost-data.js';
 import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import { MissingKeySender, STAGING_PREFIX } from './missing-key-sender.js';
 import { waitForReplicas } from './replica-wait.js';
@@ -58,7 +59,7 @@ export class SlotRestore {
   constructor(
     private readonly platform: Platform,
     target: RestoreTarget,
-    private readonly slots: SlotMask,
+    private readonly slots: SlotSet,
     private readonly request: RestoreRequest,
     private readonly observer: RestoreObserver,
   ) {
@@ -100,7 +101,7 @@ export class SlotRestore {
         source: bytesFromText(request.source.name),
         content: `${dataset.timeMs ?? '-'} ${dataset.identity}`,
         pattern: request.pattern,
-        slots: rangesIn((slot) => this.slots[slot] === 1),
+        slots: storedRanges(this.slots),
         keepsKeys: !request.replaces,
         isComplete: false,
       }));
@@ -141,7 +142,7 @@ export class SlotRestore {
 
   /** Afterwards a restore of these slots takes the latest restore point again. */
   private async settle(masters: Masters, { losses = [], timeMs, settle }: Dataset): Promise<void> {
-    const loss = losses.find((each) => each.lastMs === timeMs && hasAll(this.slots, lostSlots(each)));
+    const loss = losses.find((each) => each.lastMs === timeMs && lostSlots(each).isSubsetOf(this.slots));
     if (loss !== undefined && this.request.pattern === null) await settle?.(loss, masters.identity);
   }
 

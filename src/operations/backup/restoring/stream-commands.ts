@@ -7,7 +7,7 @@ import { keySlot } from '../../../base/resp/key-slot.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../../engine/server/clients/client.js';
 import type { CommandSpec } from '../../../engine/server/dispatch/command.js';
-import { slotMask } from './dataset.js';
+import { slotSetOf } from '../slot-owners.js';
 
 function command(name: string, run: (client: Client, request: Request) => void): CommandSpec {
   return {
@@ -59,10 +59,10 @@ export function replayTest(): (request: Request) => boolean {
 }
 
 function deleteSlots({ server }: Client, ranges: readonly (readonly [number, number])[]): void {
-  const slots = slotMask(ranges);
+  const slots = slotSetOf(ranges);
   for (const database of server.keyspace.databases) {
     database.forEach((entry) => {
-      if (slots[keySlot(entry.key)] === 1) entry.remove();
+      if (slots.has(keySlot(entry.key))) entry.remove();
     });
   }
 }

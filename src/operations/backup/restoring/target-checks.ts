@@ -1,6 +1,5 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
 import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
-import type { SlotMask } from '../../../client/slot-owners.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
@@ -10,6 +9,7 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import type { Words } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
@@ -310,7 +310,7 @@ export async function checkRoom(
 }
 
 /** Estimates the memory of the keys of a pattern from the first ones. */
-export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: SlotMask): Promise<number> {
+export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: SlotSet): Promise<number> {
   let [keyCount, measuredCount, measuredBytes] = [0, 0, 0];
   await scanKeys(
     link,
@@ -388,7 +388,7 @@ export async function scanKeys(
   link: TargetLink,
   pattern: string,
   onKeys: (keys: string[]) => unknown,
-  slots?: SlotMask,
+  slots?: SlotSet,
 ): Promise<void> {
   let selected = 0;
   for (const database of keyCountsIn(await link.info('keyspace')).keys()) {
@@ -399,7 +399,7 @@ export async function scanKeys(
       await onKeys(
         itemsOf(keys)
           .map(textOf)
-          .filter((key) => key !== MARKER_KEY && slots?.[keySlot(key)] !== 0),
+          .filter((key) => key !== MARKER_KEY && (slots?.has(keySlot(key)) ?? true)),
       );
       cursor = textOf(next);
     } while (cursor !== '0');

@@ -7,11 +7,12 @@ import { MasterDiscovery } from '../../../client/master-discovery.js';
 import { fieldsOf, ReplyError } from '../../../client/reply.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import { BackupError } from '../errors.js';
 import type { SourceDescription } from '../format/types.js';
+import { NO_OWNER, ownersOf, unownedSlot } from '../slot-owners.js';
 import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
 import { Servers, sourceError } from './servers.js';
-import { NO_OWNER, ownersOf, unownedSlot, type SlotMask } from '../../../client/slot-owners.js';
 
 /** A system to back up, and how to get into its members. */
 export interface Source {
@@ -23,7 +24,7 @@ export interface Source {
   readonly sentinelCredentials: Credentials;
   readonly timeoutMs: number;
   /** In a cluster only the masters of these slots need to answer. */
-  readonly slots?: SlotMask;
+  readonly slots?: SlotSet;
 }
 
 export interface Masters {
@@ -162,7 +163,7 @@ class ClusterMasters {
   constructor(
     readonly servers: Servers,
     readonly seeds: readonly HostAndPort[],
-    private readonly neededSlots?: SlotMask,
+    private readonly neededSlots?: SlotSet,
   ) {}
 
   async read(needsAll: boolean): Promise<NodeState[]> {
@@ -206,7 +207,7 @@ class ClusterMasters {
   private missingSlot(masters: readonly NodeState[]): number | null {
     const { neededSlots } = this;
     if (neededSlots === undefined) return unownedSlot(masters);
-    const slot = ownersOf(masters).findIndex((owner, at) => owner === NO_OWNER && neededSlots[at] === 1);
+    const slot = ownersOf(masters).findIndex((owner, at) => owner === NO_OWNER && neededSlots.has(at));
     return slot === -1 ? null : slot;
   }
 

@@ -15,10 +15,10 @@ import { magicOf } from '../../../data/rdb/magic.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { BackupError } from '../errors.js';
+import { NO_OWNER, ownersOf, settledSlots, targetOf } from '../slot-owners.js';
 import type { Masters } from './masters.js';
 import { isNode } from './server-state.js';
 import { sourceError, type Words } from './servers.js';
-import { NO_OWNER, ownersOf, settledSlots, targetOf } from '../../../client/slot-owners.js';
 
 const SLOTS_AT_ONCE = 128;
 const KEYS_AT_ONCE = 128;
@@ -105,7 +105,7 @@ export class MovingSlots {
       const open = role === 'owner' ? myself.migrating : myself.importing;
       const keys = slots.flatMap((slot, at) => {
         const list = lists[at];
-        if (!Array.isArray(list) || (settled[slot] === 0 && !open.has(slot))) failed.add(slot);
+        if (!Array.isArray(list) || (!settled.has(slot) && !open.has(slot))) failed.add(slot);
         if (!Array.isArray(list) || failed.has(slot)) return [];
         complete.set(slot, myself);
         return list.map(String).filter((key) => !this.copied.has(`${database} ${key}`));

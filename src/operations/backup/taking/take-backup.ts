@@ -1,10 +1,11 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
 import { delay } from '../../../base/platform/delay.js';
-import { keySlot, SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
+import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { ReplyError } from '../../../client/reply.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { isSameGroup } from '../../../replication/dataset/comparison.js';
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
+import { SlotSet } from '../../../cluster/view/slots.js';
 import { hasCode, PlaceFull } from '../errors.js';
 import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
 import { encodeAccess } from '../format/access.js';
@@ -18,12 +19,12 @@ import type { Manifest, SnapshotFile } from '../format/types.js';
 import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { claimPlace, foreignPlace, originOf, type Claimant } from '../ownership.js';
 import { readWhole, type Place } from '../place.js';
+import { assignedSlots, settledSlots, storedRanges } from '../slot-owners.js';
 import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
 import { answersOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
 import { identityOf } from './source-identity.js';
-import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../../client/slot-owners.js';
 import { beginShardSnapshot, storeWhole, type ShardSnapshot } from './snapshot-source.js';
 
 /** After a failure of a source the backup begins again. The pauses give a failover time. */
@@ -147,7 +148,7 @@ class Attempt {
   private readonly servers: string[] = [];
   private readonly identities: DatasetIdentity[] = [];
   /** The slots that a snapshot has whole. */
-  private readonly taken: SlotMask = new Uint8Array(SLOT_COUNT);
+  private readonly taken = new SlotSet();
   private readonly abort = new AbortController();
   private atMs = 0;
   private receivedBytes = 0;
@@ -201,7 +202,7 @@ class Attempt {
    * and after them. If it does not tell, its snapshot decides.
    */
   private async hasMarker(shards: readonly NodeState[]): Promise<boolean> {
-    const owner = shards.find((shard) => settledSlots(shard)[keySlot(MARKER_KEY)] === 1);
+    const owner = shards.find((shard) => settledSlots(shard).has(keySlot(MARKER_KEY)));
     if (owner === undefined) return false;
     // A backup's user has the right to PEXPIRETIME, and need not have that to EXISTS. Only a missing key gives -2.
     const replies = await answersOf([
@@ -234,15 +235,13 @@ class Attempt {
         .slice(0, -1)
         .findLastIndex((state) => state.replid !== replid || state.offset <= offset);
       const settled = states.slice(from).map(settledSlots);
-      const slots = this.taken.map((isTaken, slot) =>
-        Number(isTaken === 0 && settled.every((mask) => mask[slot] === 1)),
-      );
-      slots.forEach((isOwn, slot) => (this.taken[slot] |= isOwn));
+      const slots = settled.reduce((common, each) => common.intersection(each)).difference(this.taken);
+      this.taken.addAll(slots);
       let keys = 0;
       // A node may also have keys of slots that arrive or have left.
       const bytes = rewritten(snapshot.bytes, {
         onEntry(entry, writer) {
-          if (slots[slotOfRange(entry.key.bytes, entry.key.start, entry.key.end)] === 0) return;
+          if (!slots.has(slotOfRange(entry.key.bytes, entry.key.start, entry.key.end))) return;
           writer.copy(entry);
           keys++;
         },
@@ -252,7 +251,7 @@ class Attempt {
           ),
       });
       const file = await writeSnapshot(this.place, this.id, name, bytes, snapshot.expectedBytes);
-      this.files.push({ ...file, position: null, slots: rangesIn((slot) => slots[slot] === 1), keys });
+      this.files.push({ ...file, position: null, slots: storedRanges(slots), keys });
     } catch (error) {
       throw error instanceof RdbError
         ? sourceError(master.address, `its snapshot cannot be read: ${error.message}`)
@@ -275,17 +274,16 @@ class Attempt {
     return states;
   }
 
-  private async copyMovingSlots(assigned: SlotMask): Promise<void> {
-    const isLeft = (slot: number): boolean => assigned[slot] === 1 && this.taken[slot] === 0;
-    const left = [...assigned.keys()].filter(isLeft);
-    if (left.length === 0) return;
+  private async copyMovingSlots(assigned: SlotSet): Promise<void> {
+    const left = assigned.difference(this.taken);
+    if (left.size === 0) return;
     const { MovingSlots } = await import('./moving-slots.js');
     let count = 0;
     const store = async (bytes: Buffer, keys: number): Promise<void> => {
       const file = await writeSnapshot(this.place, this.id, `moving-${++count}.rdb`, [bytes]);
-      this.files.push({ ...file, position: null, slots: rangesIn(isLeft), keys });
+      this.files.push({ ...file, position: null, slots: storedRanges(left), keys });
     };
-    await new MovingSlots(this.masters, store, this.abort.signal).copy(left);
+    await new MovingSlots(this.masters, store, this.abort.signal).copy([...left]);
     this.atMs = this.machine.clock.nowMs();
   }
 

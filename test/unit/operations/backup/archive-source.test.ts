@@ -14,7 +14,7 @@ import { Verification } from '../../../../src/operations/backup/listing/verifica
 import { openPlace } from '../../../../src/operations/backup/place.js';
 import type { Place } from '../../../../src/operations/backup/place.js';
 import { archiveSource } from '../../../../src/operations/backup/restoring/archive-source.js';
-import { slotMask, walk, type Dataset } from '../../../../src/operations/backup/restoring/dataset.js';
+import { walk, type Dataset } from '../../../../src/operations/backup/restoring/dataset.js';
 import type { RawEntry } from '../../../../src/engine/persistence/rdb/entry-scanner.js';
 import { SnapshotFrame } from '../../../../src/engine/persistence/snapshot/snapshot-frame.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
@@ -23,6 +23,7 @@ import { RdbInput } from '../../../../src/data/rdb/input.js';
 import { RdbOutput } from '../../../../src/data/rdb/output.js';
 import { encodeCommands } from '../../../../src/base/resp/command-writer.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
+import { slotSetOf } from '../../../../src/operations/backup/slot-owners.js';
 
 const START_MS = Date.UTC(2020, 0, 1);
 const REPLID = 'a'.repeat(40);
@@ -250,7 +251,7 @@ describe('a time that is not restorable', () => {
 it('a key of a moving slot counts once, from the earlier part, in chunks of any size', async () => {
   const part = (strings: Record<string, string>) => ({
     name: 'part',
-    slots: slotMask([[keySlot('t'), keySlot('t')]]),
+    slots: slotSetOf([[keySlot('t'), keySlot('t')]]),
     isChecked: false,
     read: () => Readable.from(Array.from(snapshotOf(strings), (byte) => Buffer.of(byte))),
   });

@@ -1,9 +1,7 @@
 /** Tells from the masters' own lines of CLUSTER NODES where the keys of each slot are. Pure. */
-import { rangesOf, type NodeView } from './cluster-nodes.js';
-import { SLOT_COUNT } from '../base/resp/key-slot.js';
-
-/** One byte for each slot; 1 for a member. */
-export type SlotMask = Uint8Array;
+import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import { SlotSet } from '../../cluster/view/slots.js';
 
 export interface SlotClaim {
   readonly myself: NodeView;
@@ -22,19 +20,13 @@ export function ownersOf(masters: readonly SlotClaim[]): Int16Array {
 }
 
 /** The slots of which a node has all keys: it owns them, and sends none away. */
-export function settledSlots({ myself }: SlotClaim): SlotMask {
-  const mask = new Uint8Array(SLOT_COUNT);
-  for (const { first, last } of rangesOf(myself)) mask.fill(1, first, last + 1);
-  for (const slot of myself.migrating.keys()) mask[slot] = 0;
-  return mask;
+export function settledSlots({ myself }: SlotClaim): SlotSet {
+  return SlotSet.ofRanges(rangesOf(myself)).difference(SlotSet.of(myself.migrating.keys()));
 }
 
 /** The slots that have an owner in the view of any master. */
-export function assignedSlots(masters: readonly { readonly nodes: readonly NodeView[] }[]): SlotMask {
-  const mask = new Uint8Array(SLOT_COUNT);
-  for (const { first, last } of masters.flatMap(({ nodes }) => nodes.flatMap(rangesOf)))
-    mask.fill(1, first, last + 1);
-  return mask;
+export function assignedSlots(masters: readonly { readonly nodes: readonly NodeView[] }[]): SlotSet {
+  return SlotSet.ofRanges(masters.flatMap(({ nodes }) => nodes.flatMap(rangesOf)));
 }
 
 /** A slot whose owner is not among the masters; null if they are complete. */
@@ -42,7 +34,7 @@ export function unownedSlot(
   masters: readonly (SlotClaim & { readonly nodes: readonly NodeView[] })[],
 ): number | null {
   const [owners, assigned] = [ownersOf(masters), assignedSlots(masters)];
-  if (!assigned.includes(1)) return 0;
+  if (assigned.size === 0) return 0;
   const ids = new Set(masters.map(({ myself }) => myself.id));
   // A slot that changes its owner between two answers has no claim for that moment, but both nodes are here.
   const absent = masters.flatMap(({ nodes }) => nodes.filter(({ id }) => !ids.has(id)).flatMap(rangesOf));
@@ -62,13 +54,11 @@ export function targetOf(masters: readonly SlotClaim[], owner: NodeView, slot: n
     : masters.findIndex(({ myself }) => myself.id !== owner.id && myself.importing.has(slot));
 }
 
-export function rangesIn(isMember: (slot: number) => boolean): [first: number, last: number][] {
-  const ranges: [number, number][] = [];
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    if (!isMember(slot)) continue;
-    const last = ranges.at(-1);
-    if (last?.[1] === slot - 1) last[1] = slot;
-    else ranges.push([slot, slot]);
-  }
-  return ranges;
+/** The slots of ranges as backups store them. */
+export function slotSetOf(ranges: readonly (readonly [first: number, last: number])[]): SlotSet {
+  return SlotSet.ofRanges(ranges.map(([first, last]) => ({ first, last })));
+}
+
+export function storedRanges(slots: SlotSet): [first: number, last: number][] {
+  return slots.ranges().map(({ first, last }) => [first, last]);
 }
