@@ -21,7 +21,7 @@ import { needs } from '../support/programs.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
-const quote = quotesOf('docs/reference/failover.md#guards');
+const quote = quotesOf('docs/reference/failover.md');
 /** Longer than a test, so that a failover does not come from silence. */
 const LONG_MS = 300_000;
 const TEST = { timeout: 2 * LIMIT_MS };

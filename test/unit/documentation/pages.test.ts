@@ -14,7 +14,7 @@ const GUIDES = pagesIn('docs');
 const REFERENCE = pagesIn('docs/reference');
 const INTERNALS = pagesIn('docs/internals');
 const ALL_PAGES = [...pagesIn(''), ...GUIDES, ...REFERENCE, ...INTERNALS];
-/** Debian has no client for Java, so no test runs that example. Its page says so. */
+/** Debian has no client for Java, so no test runs that example. docs/correctness.md says so. */
 const TESTED_LANGUAGES = ['js', 'python', 'go', 'ruby', 'yaml'];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => /^integration.*\.ts$|^(?!unit).*\.test\.ts$/.test(name))
