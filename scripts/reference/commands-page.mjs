@@ -82,19 +82,48 @@ function itemOf(command) {
   ].join('\n');
 }
 
+/** The rows that are in none of the shared sets, and a sentence that links to the sets. */
+function splitShared(rows, sets) {
+  const used = sets.filter((set) => set.rows.every((row) => hasRow(rows, row)));
+  const links = used.map(({ title }) => linkTo(title, title.replace(/ options$/, '')));
+  return {
+    own: rows.filter((row) => !used.some((set) => hasRow(set.rows, row))),
+    references: links.length > 0 ? [`Shared options: ${links.join(', ')}.`] : [],
+  };
+}
+
+/** The list of subcommands. Options that only one of them lacks are printed once, above it. */
+function listOf(listed, sets) {
+  for (const exception of listed) {
+    const [first, ...others] = listed.filter((each) => each !== exception);
+    const common = first.options.filter((row) => others.every(({ options }) => hasRow(options, row)));
+    if (common.length === 0) continue;
+    const { own, references } = splitShared(common, sets);
+    const name = code(exception.name.split(' ').at(-1));
+    const rest = listed.map((each) => ({
+      ...each,
+      options: each.options.filter((row) => !hasRow(common, row)),
+    }));
+    return [
+      [`All subcommands but ${name} also have the following options.`, ...references].join(' '),
+      ...(own.length > 0 ? [optionsTable(own)] : []),
+      'Subcommands:',
+      rest.map(itemOf).join('\n'),
+    ];
+  }
+  return listed.length > 0 ? ['Subcommands:', listed.map(itemOf).join('\n')] : [];
+}
+
 function sectionOf(command, sets, listed) {
   const { name, usage, description, options, remarks, isParent } = command;
-  const used = sets.filter(({ rows }) => rows.every((row) => hasRow(options, row)));
-  const own = [...command.arguments.filter(([term]) => term !== MEMBER_ARGUMENT), ...options].filter(
-    (row) => !used.some(({ rows }) => hasRow(rows, row)),
-  );
-  const links = used.map(({ title }) => linkTo(title, title.replace(/ options$/, '')));
+  const rows = [...command.arguments.filter(([term]) => term !== MEMBER_ARGUMENT), ...options];
+  const { own, references } = splitShared(rows, sets);
   const introduction = [
     ...(isParent ? [] : [`${code(usage)}:`]),
     sentence(description),
     ...(name in PAGES ? [`See ${PAGES[name]}.`] : []),
     ...(isParent ? ['These options apply to all its subcommands.'] : []),
-    ...(links.length > 0 ? [`Shared options: ${links.join(', ')}.`] : []),
+    ...references,
   ];
   return [
     `${'#'.repeat(name.split(' ').length)} ${name}`,
@@ -102,7 +131,7 @@ function sectionOf(command, sets, listed) {
     ...(own.length > 0 ? [optionsTable(own)] : []),
     ...remarks.map((text) => (text.includes('\n  ') ? block(text) : prose(text))),
     ...exitStatusOf(name),
-    ...(listed.length > 0 ? ['Subcommands:', listed.map(itemOf).join('\n')] : []),
+    ...listOf(listed, sets),
   ].join('\n\n');
 }
 

@@ -130,7 +130,9 @@ test('three sentinels with host names, further masters, and handing over', TEST,
   const first = await group.startServer('vedette', null, 'replica-announce-ip localhost');
   const second = await group.startServer('vedette', first, 'replica-announce-ip localhost');
   const never = await group.startServer('vedette', first, quote('replica-priority 0'));
-  const names = codeBlocks(PAGE).find(({ text }) => text.includes('resolve-hostnames'))!.text;
+  const names = codeBlocks('docs/reference/failover.md#host-names').find(({ text }) =>
+    text.includes('resolve-hostnames'),
+  )!.text;
   await group.startSentinels('vedette', first, 'localhost', [names, 'sentinel announce-ip localhost']);
   await group.waitUntilKnown([second, never]);
   const { sentinels } = group;
