@@ -54,10 +54,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     test('files', () => {
       for (const text of Object.values(files)) {
         // The origin names the file itself, so it is no part of the state.
-        // The claim `synced` is stored under a name that those releases do not accept, because they cannot read the AOF's journal.
-        const fields = JSON.parse(text.replace('"kind": "synced"', '"kind": "journaled"')) as {
-          readonly origin?: string;
-        };
+        const fields = JSON.parse(text) as { readonly origin?: string };
         expect(JSON.parse(formatState(parseState(text)!, fields.origin))).toMatchObject(fields);
       }
     });

@@ -313,14 +313,14 @@ export interface FileHandle {
  */
 export type OpenMode = 'read' | 'create' | 'write' | 'append' | 'update';
 
-/**
- * Files. A running server uses the callback forms, because it must not wait for a disk. The `Sync` forms are for the
- * start (before there are clients), for commands like SAVE that block by definition, and for exits.
- */
 export interface FileLock {
   release(): void;
 }
 
+/**
+ * Files. A running server uses the callback forms, because it must not wait for a disk. The `Sync` forms are for the
+ * start (before there are clients), for commands like SAVE that block by definition, and for exits.
+ */
 export interface Disk {
   open(
     path: string,

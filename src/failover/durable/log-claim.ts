@@ -130,9 +130,7 @@ export class LogClaims {
   }
 }
 
-/** `synced` is stored as `journaled`, so that a release which cannot read the AOF's journal finds no claim. */
 export function writtenClaim(claim: LogClaim | null): object | undefined {
-  if (claim?.kind === 'synced') return { ...claim, kind: 'journaled' };
   return claim?.kind === 'stopped'
     ? { ...claim, history: writtenHistory(claim.history) }
     : (claim ?? undefined);
@@ -143,12 +141,6 @@ export const claimShape = lenient<LogClaim>(
   v.union([
     v.object({ kind: v.literal('stopped'), history: historyShape }),
     v.object({ kind: v.literal('written'), log: v.string(), cache: v.string() }),
-    v.object({
-      kind: v.pipe(
-        v.picklist(['synced', 'journaled']),
-        v.transform(() => 'synced' as const),
-      ),
-      log: v.string(),
-    }),
+    v.object({ kind: v.literal('synced'), log: v.string() }),
   ]),
 );

@@ -42,10 +42,8 @@ test.each(Object.keys(LOSSES))('with a %s journal the group waits for the intact
   expect(group.call(group.masters[0], 'EXISTS', 'second', 'fourth')).toBe(2);
 });
 
-test('the claim has a name that releases without a journal do not accept', () => {
+test('with its journal a copy serves without the other one that has the last writes', () => {
   const group = afterBlackout();
-  const { claim } = JSON.parse(group.virtualWorld.host('b').disk.text('/b/durable-group.json')!);
-  expect(claim.kind).toBe('journaled');
   group.each('bc', 'start');
   group.write();
   expect(group.call(group.masters[0], 'EXISTS', 'second', 'fourth')).toBe(2);
