@@ -46,10 +46,16 @@ export async function recordSessions(work, target) {
       let received = '';
       const socket = connect(server.port, server.host).on('data', (bytes) => (received += bytes));
       sockets.push(socket);
-      const commands = ['SESSION OPEN', `INCR ${prefix}`, `INCR ${prefix}`, `SET ${prefix} last GET`];
+      const commands = [
+        'SESSION VERSION 3',
+        'SESSION OPEN',
+        `INCR ${prefix}`,
+        `INCR ${prefix}`,
+        `SET ${prefix} last GET`,
+      ];
       socket.write(commands.map(encode).join(''));
       await until(() => received.includes('$1\r\n2\r\n'));
-      const token = received.split('\r\n')[2];
+      const token = received.split('\r\n')[3];
       return [
         ['GET', prefix],
         ['SESSION', 'RESUME', token, 1],

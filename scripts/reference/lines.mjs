@@ -116,7 +116,7 @@ export const LINES = {
     ],
     OLDRELEASE: [
       'no',
-      'a member or durable server is more than one release apart from the receiver; the text explains how to upgrade',
+      'a member, durable server, proxy or tool is more than one release apart from the receiver; the text explains how to upgrade',
     ],
     REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
     WITHHELD: ['no', 'the group is new and empty, and [waits for an operator](member.md#an-empty-group)'],

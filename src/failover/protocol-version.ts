@@ -8,7 +8,7 @@
  *   Requests prove the password itself, and keyrings count the retired ones.
  *   Reports have the identity of the dataset and the signs of other data, and members remember the generations of each other's volumes. The admin commands of a take-over are gone.
  *   A proxy may log in as an ACL user, in its requests and its tunnels.
- *   Tools and proxies send the version too. A report has one record for each server, as in the model.
+ *   Tools and proxies send the version too. A report has one record for each server, as in the model. Servers refuse earlier versions of sessions and frames.
  *
  * Each protocol keeps what only version 6 needs in a file `version-6.ts`. Decisions that depend on a peer's version call {@link isVersion6}.
  * test/unit/failover/protocol-version.test.ts fails when a message changes, so that no change passes without a decision.

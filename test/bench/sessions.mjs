@@ -19,6 +19,7 @@ async function call(socket, ...words) {
 
 async function runClient(port, index, depth, pipelines, hasSession) {
   const socket = connect({ port, host: '127.0.0.1', noDelay: true });
+  if (hasSession) await call(socket, 'SESSION', 'VERSION', '3');
   const answer = hasSession ? await call(socket, 'SESSION', 'OPEN') : '';
   if (answer.startsWith('-')) throw new Error(answer);
   const keys = Array.from({ length: depth }, (_, place) => `key:${index}:${place}`);

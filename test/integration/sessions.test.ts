@@ -38,10 +38,14 @@ it.each([
 
 it('Redis follows a stream with marks without a complaint, and loads a log with them', async () => {
   needs('redis');
-  const logged = ['--appendonly', 'yes', '--appendfsync', 'always'];
+  // With `appendfsync always` the manifest of a running server names its journal, which Redis refuses.
+  const logged = ['--appendonly', 'yes'];
   const master = await kept(RunningServer.start(OUR_SERVER, '--repl-diskless-sync-delay', '0', ...logged));
   const [proxy, observer] = [await master.connect(), master.connectRedis()];
-  await proxy.bytesOf([['SESSION', 'OPEN']]);
+  await proxy.bytesOf([
+    ['SESSION', 'VERSION', '3'],
+    ['SESSION', 'OPEN'],
+  ]);
   const replica = await kept(
     RunningServer.start(STOCK_SERVER, '--replicaof', '127.0.0.1', String(master.port)),
   );
@@ -49,11 +53,8 @@ it('Redis follows a stream with marks without a complaint, and loads a log with 
   await expect
     .poll(() => follower.info('replication'), { timeout: 60_000 })
     .toContain('master_link_status:up');
-  await proxy.bytesOf([
-    ['GET', 'n'],
-    ['INCR', 'n'],
-    ['INCR', 'n'],
-  ]);
+  // This client cannot read the reply tags.
+  proxy.send(['GET', 'n'], ['INCR', 'n'], ['INCR', 'n']);
   await expect.poll(() => follower.get('n'), { timeout: 60_000 }).toBe('2');
   expect(await follower.info('commandstats')).toMatch(/cmdstat_replconf:calls=\d+,.*failed_calls=0/);
   expect(await follower.info('stats')).toContain('unexpected_error_replies:0');

@@ -1,4 +1,5 @@
 /** Data servers in virtual time, and connections that speak to them as a proxy does. */
+import { NO_TAG, readTag, TAG_BYTES } from '../../src/base/resp/reply-tags.js';
 import { basicServerLines, SERVER_PORT } from '../simulator/world/simulated-sentinels.js';
 import { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { MemoryConnection } from './replication-world.js';
@@ -69,7 +70,7 @@ export class ProxyConnection extends MemoryConnection {
 
   /** Opens a session and returns its token, or the error. */
   open(): string {
-    const answer = this.call('SESSION', 'OPEN');
+    const [, answer] = this.send(['SESSION', 'VERSION', 3], ['SESSION', 'OPEN']);
     return (Array.isArray(answer) ? answer[0] : answer) as string;
   }
 
@@ -91,12 +92,22 @@ export class ProxyConnection extends MemoryConnection {
   override replies(): TestReply[] {
     const replies: TestReply[] = [];
     while (this.received.length > 0) {
+      if (readTag(this.received, 0) !== NO_TAG) {
+        this.received = this.received.subarray(TAG_BYTES);
+        continue;
+      }
       const count = /^@(\d+)\r\n/.exec(this.received.latin1Slice(0, Math.min(20, this.received.length)));
       const reply = count === null ? parseReply(this.received)! : null;
       if (reply === null) this.writes = Number(count![1]);
-      else replies.push(reply.value);
+      else replies.push(withoutTags(reply.value));
       this.received = this.received.subarray(reply?.end ?? count![0].length);
     }
     return replies;
   }
+}
+
+/** The answer to SESSION RESUME has the stored replies with their tags. reply-matching.test.ts checks those. */
+function withoutTags(reply: TestReply): TestReply {
+  if (Array.isArray(reply)) return reply.map(withoutTags);
+  return typeof reply === 'string' ? reply.replace(/^@=.{3}\r\n/, '') : reply;
 }

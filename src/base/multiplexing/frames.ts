@@ -17,12 +17,12 @@ export const enum Frame {
   Probe = 5,
   /** The next frames of the connection come on this subflow. They follow the first `size` bytes of its data, counted modulo 2^24. */
   Position = 6,
-  /** From version 2 on, and only from the side that has made the link: its client has closed its side. */
+  /** Only from the side that has made the link: its client has closed its side. */
   ClientEnd = 7,
 }
 
 /** The argument of SESSION SHARES and SESSION SHARE. */
-export type FrameVersion = 1 | 2;
+export const FRAME_VERSION = 2;
 
 export const HEADER_BYTES = 8;
 const LONGEST_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;

@@ -5,7 +5,7 @@
 import { knobsOf, type Knobs } from '../platform/knobs.js';
 import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';
 import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
-import { LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler, type FrameVersion } from './frames.js';
+import { LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
 import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
@@ -35,8 +35,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** It carries short output, and all frames that need no place among a connection's data. */
   readonly first: Subflow;
   readonly knobs: Knobs;
-  /** The owner sets it before {@link start}. */
-  version: FrameVersion = 1;
   isClosed = false;
   writtenLongBytes = 0;
   /** Counts the flushes. */
@@ -221,7 +219,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   }
 
   onClientEndFrame(number: number): void {
-    if (this.opensConnections || this.version < 2) this.onInvalidFrame(`connection ${number} has no client`);
+    if (this.opensConnections) this.onInvalidFrame(`connection ${number} has no client`);
     else this.find(number)?.handler.onEndAnnounced?.();
   }
 

@@ -130,11 +130,11 @@ export class VirtualConnection implements Connection {
   }
 
   get announcesEnd(): boolean {
-    return this.link.version >= 2;
+    return true;
   }
 
   announceEnd(): void {
-    if (this.phase !== Phase.Open || !this.announcesEnd) return;
+    if (this.phase !== Phase.Open) return;
     this.link.first.writer.clientEnd(this.number);
     this.link.scheduleFlush();
   }

@@ -24,7 +24,7 @@ export class ImportLink implements LinkUser {
   /** When the node was last heard of, by the server's steady clock. */
   heardMs: number;
   private readonly link: TargetLink;
-  private readonly answers: { readonly answer: Answer; readonly isOptional: boolean }[] = [];
+  private readonly answers: Answer[] = [];
   private isClosed = false;
 
   constructor(
@@ -46,14 +46,9 @@ export class ImportLink implements LinkUser {
     this.send(['CLUSTER', 'IMPORTSLOTS', ...args], answer);
   }
 
-  /** Sends a step that earlier releases do not know. @param answer also gets an error reply */
-  askOptional(args: readonly string[], answer: Answer): void {
-    this.send(['CLUSTER', 'IMPORTSLOTS', ...args], answer, true);
-  }
-
-  /** @param answer is not called if the node refuses a command that is not optional */
-  send(command: readonly string[], answer: Answer, isOptional = false): void {
-    this.answers.push({ answer, isOptional });
+  /** @param answer is not called if the node refuses the command */
+  send(command: readonly string[], answer: Answer): void {
+    this.answers.push(answer);
     this.link.write(encodeCommand(command));
   }
 
@@ -89,9 +84,9 @@ export class ImportLink implements LinkUser {
     this.inTurn(() => {
       for (const reply of replies) {
         if (this.isClosed) return;
-        const asked = this.answers.shift();
-        if (reply instanceof ReplyError && asked?.isOptional !== true) this.owner.onRefused(reply.message);
-        else asked?.answer(reply);
+        const answer = this.answers.shift();
+        if (reply instanceof ReplyError) this.owner.onRefused(reply.message);
+        else answer?.(reply);
       }
     });
   }

@@ -17,8 +17,6 @@ export class LargeKey {
   readonly key: string;
   /** A command is incomplete, so that no other one may be sent. */
   isInsideCommand = false;
-  /** The longest argument that was sent. */
-  maxArgumentBytes = 0;
   private readonly expireAtMs: number;
   private readonly frozen: DetachedValue;
   private readonly steps: Iterator<number, void>;
@@ -71,8 +69,8 @@ export class LargeKey {
   private *sendPayload(payload: readonly Buffer[]): Generator<number, void> {
     const { batch } = this;
     this.release();
-    this.maxArgumentBytes = payload.reduce((sum, { length }) => sum + length, 0);
-    batch.beginRestore(this.key, this.expireAtMs, this.maxArgumentBytes);
+    const payloadBytes = payload.reduce((sum, { length }) => sum + length, 0);
+    batch.beginRestore(this.key, this.expireAtMs, payloadBytes);
     this.isInsideCommand = true;
     for (const piece of payload) {
       yield 0;
@@ -87,7 +85,6 @@ export class LargeKey {
     // The target may have an older value.
     batch.add(['UNLINK', key]);
     for (const words of piecesOf(key, this.frozen)) {
-      for (const { length } of words) this.maxArgumentBytes = Math.max(this.maxArgumentBytes, length);
       batch.add(words);
       yield 0;
     }

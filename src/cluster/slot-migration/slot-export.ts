@@ -2,7 +2,6 @@
  * Moves slots of this master to another one as a whole. It decides nothing itself: it turns what happens into events for
  * export-state.ts, and does what that says.
  */
-import { quoteBytes } from '../../base/resp/ascii.js';
 import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { greatestEpoch } from '../rules/slot-claims.js';
@@ -33,15 +32,14 @@ const CLOSE_BEHIND_BYTES = 64 * 1024;
 const LONGEST_PAUSE_MS = 1000;
 const MAX_PAUSES = 5;
 const QUESTION_INTERVAL_MS = 1000;
-const MAX_SHOWN_KEY_BYTES = 128;
 
 export class SlotExport implements ImportLinkOwner, OutcomeListener {
   state: ExportState = 'connecting';
   private link: ImportLink | null = null;
   private stream: SlotStream | null = null;
   private isScheduled = false;
-  /** The longest argument that the target accepts from this node; null if it applies its limits for clients, as 0.5.0 does. */
-  private targetLimitBytes: number | null = null;
+  /** The longest argument that the target accepts from this node. */
+  private targetLimitBytes = LONGEST_STRING_BYTES;
   private readonly pace: Pace;
   private askedMs = 0;
   private openQuestions = 0;
@@ -127,7 +125,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   onReady(): void {
     const { name, ranges } = this.entry;
     const { myself } = this.parts.context.view;
-    this.link?.askOptional(['LIMIT'], (reply) => {
+    this.link?.ask(['LIMIT'], (reply) => {
       if (typeof reply === 'number') this.targetLimitBytes = reply;
     });
     this.link?.ask(['BEGIN', name, myself.id, ...ranges.split(' ')], () => this.handle('accepted'));
@@ -136,21 +134,12 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   onRefused(text: string): void {
     // Other errors, such as UNCONFIRMED, leave open whether a successor of the target takes the slots.
     if (this.isGranted && !text.startsWith('ERR ')) return;
-    this.handle(this.isGranted ? 'not-taken' : 'failure', `the target refused: ${text}${this.sizeAdvice}`);
+    this.handle(this.isGranted ? 'not-taken' : 'failure', `the target refused: ${text}`);
   }
 
   onLost(): void {
     this.link = null;
-    this.handle('link-lost', `the connection to the target was lost${this.sizeAdvice}`);
-  }
-
-  private get sizeAdvice(): string {
-    const key = this.stream?.oversizedKey ?? null;
-    if (key === null || this.targetLimitBytes !== null) return '';
-    return (
-      `. The key ${quoteBytes(key.slice(0, MAX_SHOWN_KEY_BYTES))} has a long element. Upgrade the target, or raise its ` +
-      'proto-max-bulk-len and client-query-buffer-limit'
-    );
+    this.handle('link-lost', 'the connection to the target was lost');
   }
 
   onDrain(): void {
@@ -199,10 +188,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
       case 'send-snapshot': {
         const write = (bytes: Buffer): boolean => this.link?.write(bytes) === true;
         this.stream = new SlotStream(server, slotIndex, this.slots, write, () => this.schedule());
-        // The nodes of a cluster usually have the same settings.
-        this.stream.maxArgumentBytes =
-          this.targetLimitBytes ??
-          Math.min(server.maxBulkBytes, server.queryBufferLimitBytes / 2, LONGEST_STRING_BYTES);
+        this.stream.maxArgumentBytes = this.targetLimitBytes;
         this.schedule();
         return;
       }

@@ -41,8 +41,6 @@ export class SlotStream implements PropagationSink {
   isBroken = false;
   /** The longest argument that the target accepts. */
   maxArgumentBytes = LONGEST_STRING_BYTES;
-  /** The last key with a longer element. */
-  oversizedKey: string | null = null;
 
   private readonly phases = new Uint8Array(SLOT_COUNT);
   private readonly waiting: Iterator<number>;
@@ -253,7 +251,6 @@ export class SlotStream implements PropagationSink {
       return;
     }
     const serializedBytes = next.step();
-    if (next.maxArgumentBytes > this.maxArgumentBytes) this.oversizedKey = next.key;
     if (serializedBytes !== null) {
       this.serialisedBytes += serializedBytes;
       return;

@@ -83,7 +83,7 @@ export class Recorder implements ClientSession {
     readonly session: Session,
     private readonly owner: RecorderOwner,
     /** Null if the proxy has not asked for tags. */
-    private readonly tagger: ReplyTagger | null,
+    private readonly tagger: ReplyTagger,
   ) {
     this.server = client.server;
     this.table = owner.table;
@@ -97,8 +97,8 @@ export class Recorder implements ClientSession {
     const { dispatcher, keyspace, propagation } = this.server;
     this.endWait();
     const isOwn = command?.name === 'session';
-    if (isOwn) this.tagger?.skipCommand();
-    else this.tagger?.beginCommand(this.session.replies.last + 1, command);
+    if (isOwn) this.tagger.skipCommand();
+    else this.tagger.beginCommand(this.session.replies.last + 1, command);
     if (isOwn && this.takeNotice(request)) return false;
     this.scriptStart = this.queuedReads = null;
     this.secrecy = 'none';
@@ -137,7 +137,7 @@ export class Recorder implements ClientSession {
 
   endInput(): void {
     const { dispatcher, sharedLinks, propagation, knobs } = this.server;
-    this.tagger?.tagNextReply();
+    this.tagger.tagNextReply();
     const staysOpen =
       sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < knobs.sessionOpenUnitBytes;
     if (!staysOpen) return this.endUnit();
@@ -225,7 +225,7 @@ export class Recorder implements ClientSession {
       transaction.commands.forEach((queued, index) =>
         collectReads(queued, transaction.requestAt(index), reads),
       );
-    } else if (command.spec.group === 'scripting' && command.parent === null && this.session.version === 2) {
+    } else if (command.spec.group === 'scripting' && command.parent === null) {
       this.scriptStart = beforeScript(client);
     }
   }
@@ -287,14 +287,13 @@ export class Recorder implements ClientSession {
     if (client.closed || length > reply.pendingBytes) {
       this.recordMissing();
     } else if (this.secrecy !== 'none' && !this.isReplyHarmless(length)) {
-      const isKept = this.secrecy === 'repeatable' && session.version === 2 && table.mayKeep(session, 3);
-      this.tagger?.tagNextReply();
+      const isKept = this.secrecy === 'repeatable' && table.mayKeep(session, 3);
+      this.tagger.tagNextReply();
       if (isKept) session.replies.appendRepeatable();
       else this.recordMissing();
     } else if (table.mayKeep(session, length)) {
-      session.replies.append(reply, length, this.tagger?.tag);
-      if (length >= this.server.knobs.sessionReferencedBytes && session.version === 2)
-        this.noteSources(isRequestValid);
+      session.replies.append(reply, length, this.tagger.tag);
+      if (length >= this.server.knobs.sessionReferencedBytes) this.noteSources(isRequestValid);
     } else {
       this.recordMissing();
     }
@@ -330,7 +329,7 @@ export class Recorder implements ClientSession {
   private recordMissing(): void {
     const { session, table } = this;
     table.droppedReplies++;
-    this.tagger?.tagNextReply();
+    this.tagger.tagNextReply();
     if (table.mayKeep(session, 1)) session.replies.appendMissing();
     else session.replies.restartAt(session.replies.last + 2);
   }

@@ -3,7 +3,7 @@
  * A part of a reply that a read gives at this moment is replaced by that read, and each receiver makes the part again at once.
  * Later changes of the key therefore do not change the reply.
  *
- * Such an entry is `?` and a JSON array of texts and references. Earlier releases keep it as it is, and a proxy takes it for missing.
+ * Such an entry is `?` and a JSON array of texts and references. A proxy treats it as missing.
  */
 import { allocateBytes } from '../../base/resp/byte-ranges.js';
 import type { ProtocolVersion } from '../../base/resp/reply-sink.js';

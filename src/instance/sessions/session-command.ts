@@ -5,9 +5,8 @@
  * Sessions. A session belongs to the user who logged in. The other commands after OPEN have the numbers 1, 2, 3 and so on. After the
  * replies to writes the master sends the line `@<count of the session's writes>`.
  *
- * - `VERSION 2`: the next session has references, `?` for a command that can be sent again, and a bulk error for a script that was
- *   refused without an effect.
- * - `VERSION 3`: the same, with reply tags. The proxy sends both, because a server refuses a version that it does not know.
+ * - `VERSION 3`: must come before OPEN. A session of this version has reply tags, references, `?` for a command that can be sent again,
+ *   and a bulk error for a script that was refused without an effect.
  * - `OPEN`: replies with a token and the connection's id.
  * - `CONFIRM number`: the master drops the replies up to this command. No reply.
  * - `END`: the master drops the session of this connection. No reply.
@@ -19,7 +18,7 @@
  *
  * - `LINKS id ...`: replies for each connection with `waiting`, `waiting queued` (in the run queue), `open <bytes received>`, `gone` or
  *   `dismissed <reason>`.
- * - `SHARES version`: tells whether SHARE would succeed. Frames have the versions 1 and 2.
+ * - `SHARES version`: tells whether SHARE would succeed. Frames have the version 2.
  * - `SHARE version name [run-id]`: frames follow in both directions. The name is a random token. Another process replies `WRONGNODE`.
  * - `JOIN name index`: frames of subflow 1 or 2 of that link follow.
  * - `UNSHARE name`: the server closes that link and its clients, if it still has them.
@@ -41,13 +40,17 @@
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
-import type { FrameVersion } from '../../base/multiplexing/frames.js';
+import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
+import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { linkStateOf } from './link-states.js';
 import { tellCheckpoint } from './messages/listeners.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './token.js';
+import { VERSION_6_PROBES } from './version-6.js';
 
+const SESSION_VERSION = 3;
+const OLD_PROXY = `OLDRELEASE This proxy ${versionRefusal(MIN_PROTOCOL_VERSION - 1)}`;
 const INVALID_TOKEN = 'ERR invalid session token';
 const NOAUTH = 'NOAUTH Authentication required.';
 const WRONG_NODE = 'WRONGNODE This is not the node that the proxy expects';
@@ -89,7 +92,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
     },
     {
       ...declare('shares', 'Tells whether this connection could become a shared link.', 3, LINK_FLAGS),
-      handler: (client, request) => void answerShare(client, request),
+      handler: shares,
     },
     {
       ...declare('share', 'Makes this connection a link for many clients.', -4, LINK_FLAGS),
@@ -184,8 +187,9 @@ function open(sessions: Sessions, client: Client): void {
     client.reply.error('ERR This connection cannot open another session');
     return;
   }
-  const token = sessions.open(client);
   const { reply } = client;
+  if (!sessions.versionedClients.has(client)) return reply.error(OLD_PROXY);
+  const token = sessions.open(client);
   if (token === null) return reply.error("OOM No room for a session within 'session-max-memory'.");
   reply.arrayHeader(2);
   reply.bulk(formatToken(token));
@@ -195,8 +199,9 @@ function open(sessions: Sessions, client: Client): void {
 
 function chooseVersion(sessions: Sessions, client: Client, request: Request): void {
   const version = request.safeInteger(2);
-  if (version !== 2 && version !== 3) return client.reply.error('ERR unknown version of sessions');
-  sessions.useVersion(client, version);
+  if (version === SESSION_VERSION) sessions.versionedClients.add(client);
+  else if (version !== VERSION_6_PROBES.sessions)
+    return client.reply.error('ERR unknown version of sessions');
   client.reply.ok();
 }
 
@@ -207,25 +212,27 @@ function links({ server, reply, needsAuthentication }: Client, request: Request)
     reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
 }
 
-/** Returns the version of frames if the answer is OK. */
-function answerShare(client: Client, request: Request): FrameVersion | null {
-  const { reply } = client;
+function shareRefusal(client: Client, version: number): string | null {
+  if (client.needsAuthentication) return NOAUTH;
+  if (version === FRAME_VERSION) return client.server.sharedLinks.refusalFor(client);
+  return version < FRAME_VERSION ? OLD_PROXY : 'ERR unknown version of frames';
+}
+
+function shares(client: Client, request: Request): void {
   const version = request.safeInteger(2);
-  const refusal = client.needsAuthentication ? NOAUTH : client.server.sharedLinks.refusalFor(client);
-  if (refusal === null && (version === 1 || version === 2)) {
-    reply.ok();
-    return version;
-  }
-  reply.error(refusal ?? 'ERR unknown version of frames');
-  return null;
+  const refusal = shareRefusal(client, version === VERSION_6_PROBES.frames ? FRAME_VERSION : version);
+  if (refusal === null) client.reply.ok();
+  else client.reply.error(refusal);
 }
 
 function share(client: Client, request: Request): void {
   const name = request.text(3);
   if (!MARK.test(name) || request.count > 5) return client.reply.error('ERR syntax error');
   if (request.count === 5 && request.text(4) !== client.server.runId) return client.reply.error(WRONG_NODE);
-  const version = answerShare(client, request);
-  if (version !== null) client.server.sharedLinks.share(client, name, version);
+  const refusal = shareRefusal(client, request.safeInteger(2));
+  if (refusal !== null) return client.reply.error(refusal);
+  client.reply.ok();
+  client.server.sharedLinks.share(client, name);
 }
 
 function join(client: Client, request: Request): void {

@@ -1,7 +1,7 @@
 /** What a server knows of one session: its user, how many of its commands have run, and their replies. */
 import type { Client } from '../../engine/server/clients/client.js';
 import { ReplyLog, type MemoryAccount } from './reply-log.js';
-import { handleOf, ID_LENGTHS, type Version } from './token.js';
+import { handleOf } from './token.js';
 
 export class Session {
   /** `replies.last` is the number of the last command that has run in this dataset. */
@@ -15,7 +15,6 @@ export class Session {
   /** Where the table may have it among the recent sessions. */
   recentPlace = 0;
 
-  readonly version: Version;
   /** Names the session in a shared mark. */
   readonly handle: number;
 
@@ -24,7 +23,6 @@ export class Session {
     readonly userName: string,
     account: MemoryAccount,
   ) {
-    this.version = id.length === ID_LENGTHS[2] ? 2 : 1;
     this.handle = handleOf(id);
     this.replies = new ReplyLog(account);
   }

@@ -34,14 +34,14 @@ import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.js';
 import { SpentSession } from './spent-session.js';
-import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
+import { handleOf, hasPartedBefore, ID_LENGTH, type Token } from './token.js';
 
 /** The outcome of a session's commands. */
 export interface Outcome {
   /** Commands with greater numbers have not run, and never will. */
   readonly last: number;
   readonly writes: number;
-  /** The replies after the received ones, as far as they were kept. In version 2 an empty one stands for a missing one. */
+  /** The replies after the received ones, as far as they were kept. An empty one stands for a missing one. */
   readonly replies: readonly Buffer[];
 }
 
@@ -50,8 +50,8 @@ export class Sessions implements RecorderOwner {
   readonly references: References;
   readonly unit: OpenUnit;
   readonly messages: MessageKeeper;
-  /** The protocol version that a connection has chosen for its next session. */
-  private readonly versions = new WeakMap<Client, 2 | 3>();
+  /** The connections that have named the supported version of sessions. */
+  readonly versionedClients = new WeakSet<Client>();
   /** The sessions of which the replicas hold many bytes of replies. */
   private readonly largeRecorders = new Set<Recorder>();
   private readonly recorders = new Map<Client, Recorder>();
@@ -69,11 +69,7 @@ export class Sessions implements RecorderOwner {
   ) {
     this.table = new SessionTable(server.config.values);
     this.references = new References(server);
-    this.unit = new OpenUnit(
-      server.propagation,
-      replication.replicas,
-      new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
-    );
+    this.unit = new OpenUnit(server.propagation, new SharedMarkWriter(server.knobs.sessionSharedMarkBytes));
     this.messages = new MessageKeeper(server, replication);
     server.propagation.owner = this.unit;
     server.commands.registerUnlisted(sessionCommand(this));
@@ -91,11 +87,6 @@ export class Sessions implements RecorderOwner {
     snapshots.baseCommands = () => this.records().map(recordCommand);
   }
 
-  /** Version 3 only adds reply tags, so its sessions are stored as those of version 2. */
-  useVersion(client: Client, version: 2 | 3): void {
-    this.versions.set(client, version);
-  }
-
   onEnded(session: Session): void {
     this.end(session);
   }
@@ -111,10 +102,8 @@ export class Sessions implements RecorderOwner {
     this.takeLoaded();
     this.evict();
     if (table.isFull) return null;
-    const version = this.versions.get(client);
-    const idLength = ID_LENGTHS[version === undefined ? 1 : 2];
-    const session = table.add(this.newId(idLength), client.user.name);
-    const recorder = new Recorder(client, session, this, version === 3 ? new ReplyTagger(client) : null);
+    const session = table.add(this.newId(), client.user.name);
+    const recorder = new Recorder(client, session, this, new ReplyTagger(client));
     session.client = client;
     client.session = recorder;
     this.recorders.set(client, recorder);
@@ -136,8 +125,6 @@ export class Sessions implements RecorderOwner {
     session.client?.close();
     const { replies, writes } = session;
     const kept = replies.repliesFrom(received + 1);
-    // A proxy of version 1 would send a read with a missing reply again, although a later write has its reply.
-    if (session.version === 1 && kept.includes(null)) kept.length = kept.indexOf(null);
     return { last: replies.last, writes, replies: kept.map((reply) => reply ?? NO_BYTES) };
   }
 
@@ -163,11 +150,11 @@ export class Sessions implements RecorderOwner {
   }
 
   /** The replicas still have the sessions that have just ended. */
-  private newId(length: number): string {
-    const id = this.server.platform.random.hex(length);
+  private newId(): string {
+    const id = this.server.platform.random.hex(ID_LENGTH);
     const handle = handleOf(id);
     const isTaken = this.table.findByHandle(handle) !== undefined || this.ended.has(handle);
-    return isTaken ? this.newId(length) : id;
+    return isTaken ? this.newId() : id;
   }
 
   private findOwn({ user }: Client, { id }: Token): Session | undefined {
@@ -204,7 +191,7 @@ export class Sessions implements RecorderOwner {
     if (server.role === 'master') this.expire();
     // During a pause a replica may be taking over, and must reach the end of the stream.
     if (server.role !== 'master' || server.pause.isActive) return;
-    const records = this.unit.takeNeedForWholeStates() ? this.records() : this.confirmedStates();
+    const records = this.confirmedStates();
     if (this.ended.size > 0) records.push(endedRecord([...this.ended.values()]));
     this.ended.clear();
     if (records.length === 0) return;

@@ -1,12 +1,9 @@
 /**
  * The marks of all sessions of a unit as one record, with about ten bytes for each besides its replies.
  *
- * The record begins like a state with an empty id. So an earlier release can never take it for a state: it drops its sessions, which
- * is always safe. For each session follow its handle in four bytes, and five numbers of seven bits a byte: `last`, `last - writes`, the
- * count of unconfirmed commands, the count of entries, and their length. Then come the entries. The length 0 stands for one `+OK`.
- *
- * While a replica lacks `capa shared-marks`, each session gets its own record, and all sessions are sent again when such a replica
- * connects.
+ * The record begins like a state with an empty id. For each session follow its handle in four bytes, and five numbers of seven bits a byte:
+ * `last`, `last - writes`, the count of unconfirmed commands, the count of entries, and their length. Then come the entries.
+ * The length 0 stands for one `+OK`.
  */
 import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
 import { allocateBytes, equalBytes, viewOf, withView, writeLatin1 } from '../../base/resp/byte-ranges.js';

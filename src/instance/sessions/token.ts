@@ -7,14 +7,8 @@ export interface Token {
   readonly offset: number;
 }
 
-/**
- * A session of version 2 has marked refusals, references and repeatable entries, which a proxy of version 1 cannot read. The length
- * of the id tells the version, so that it passes through servers that know only version 1.
- */
-export type Version = 1 | 2;
-
-/** Hexadecimal digits of an id. */
-export const ID_LENGTHS: Readonly<Record<Version, number>> = { 1: 32, 2: 34 };
+/** Hexadecimal digits of a new id. Proxies use no session with another length, but stored sessions may have one. */
+export const ID_LENGTH = 34;
 
 const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,16})$/;
 

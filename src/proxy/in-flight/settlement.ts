@@ -37,7 +37,6 @@ export interface SessionReport {
   readonly term: Term;
   /** The session has got the commands before this number. */
   readonly sentEnd: number;
-  readonly marksRefusals: boolean;
   /** The commands from this number on have not run; null if the master does not know the session. */
   readonly executedEnd: number | null;
   /** The replies to the oldest commands in the queue. */
@@ -175,7 +174,9 @@ function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusa
   const judge = (reply: Buffer, source: LostLink | SessionReport): Fact => {
     // DISCARD was sent in the place of this EXEC.
     if (kind === Kind.Exec && reply.equals(OK)) return { is: 'repeatable' };
-    const refusal = refusals.refusalTo(kind, sent.command, reply, source.marksRefusals);
+    // A session always marks them.
+    const marksRefusals = 'executedEnd' in source || source.marksRefusals;
+    const refusal = refusals.refusalTo(kind, sent.command, reply, marksRefusals);
     if (refusal !== null && mayFollowEffect(kind, reply)) return { is: 'unknown' };
     // A server that was master all the time has not refused anything. The script has made this error itself.
     const isOwnError = sent.isScript && refusal === 'demoted' && nextTerm === source.term;

@@ -31,7 +31,7 @@ export function inspectorOf(context: ProxyContext, server: WatchedServer): Inspe
 }
 
 export class Inspector {
-  private dialect: 'unknown' | 'sessions' | 'earlier release' | 'stock' = 'unknown';
+  private dialect: 'unknown' | 'sessions' | 'stock' = 'unknown';
   private questions: Question[] = [];
   private isAsking = false;
   private disconnections: string | null = null;
@@ -103,7 +103,7 @@ export class Inspector {
 
   private ask(ids: readonly string[], callback: (sightingAt: (index: number) => Sighting) => void): void {
     const { server } = this;
-    if (this.dialect === 'stock' || this.dialect === 'earlier release') {
+    if (this.dialect === 'stock') {
       server.ask(['CLIENT', 'LIST', 'ID', ...ids], (reply) => {
         server.noteDenial('CLIENT LIST', reply, 'Dead links are noticed later.');
         if (typeof reply !== 'string')
@@ -118,7 +118,7 @@ export class Inspector {
         this.dialect = 'sessions';
         callback((index) => sightingInLinks(reply[index]));
       } else if (isDenial(reply)) {
-        this.dialect = reply.message.includes('unknown subcommand') ? 'earlier release' : 'stock';
+        this.dialect = 'stock';
         this.ask(ids, callback);
       } else {
         callback(() => ({ is: 'no answer' }));

@@ -12,8 +12,7 @@ const DOLLAR = 36;
 const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
 const OPEN = encodeCommand(['SESSION', 'OPEN']);
 const END = encodeCommand(['SESSION', 'END']);
-/** A server uses the last version that it knows, and answers the others with an error. */
-const VERSIONS = ['2', '3'].map((version) => encodeCommand(['SESSION', 'VERSION', version]));
+const VERSION = encodeCommand(['SESSION', 'VERSION', '3']);
 /** A session gives these commands no number. */
 const SESSION_COMMAND = /^\*\d\r\n\$7\r\nSESSION\r\n/;
 const SESSION_NAME_END = 17;
@@ -89,7 +88,7 @@ export class LinkWriter {
   }
 
   openSession(onReply: ReplyHandler): void {
-    for (const version of VERSIONS) this.request(version);
+    this.request(VERSION);
     this.request(OPEN, onReply);
     this.sequence = new CommandSequence(this.queue);
   }

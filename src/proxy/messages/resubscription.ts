@@ -17,7 +17,7 @@ export function closesAtGap({ settings }: ProxyContext, isDurable: boolean): boo
   return isDurable || settings.closeSubscribers;
 }
 
-/** Asks for places, before the first subscription of a link. An earlier release answers with an error, and tells none. */
+/** Asks for places, before the first subscription of a link. */
 export function listen({ state }: Conversation, link: ServerLink): void {
   if (state.place === null || link.isListener || !link.server.isVedette) return;
   link.isListener = true;

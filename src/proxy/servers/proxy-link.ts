@@ -1,5 +1,6 @@
 /** The proxy's end of a shared link: logs in, asks the server for frames, and decides when the link is written and when it ends. */
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
+import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SharedLink, type SharedLinkOwner } from '../../base/multiplexing/shared-link.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import type { ProxyContext } from '../context.js';
@@ -67,7 +68,6 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
     this.input = new PacedInput(context.linkInputs, this.connection, this);
     this.link = new SharedLink(this.connection, platform, memory, this);
-    this.link.version = server.frameVersion;
   }
 
   get isClosed(): boolean {
@@ -142,13 +142,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
   onConnect(): void {
     // A name can lead to another server than it did for the proxy's own connection.
     const { runId } = this.server;
-    const share = [
-      'SESSION',
-      'SHARE',
-      String(this.link.version),
-      this.name,
-      ...(runId === null ? [] : [runId]),
-    ];
+    const share = ['SESSION', 'SHARE', String(FRAME_VERSION), this.name, ...(runId === null ? [] : [runId])];
     this.handshake = new LinkHandshake(this.context, this.connection, share, (refusal) => {
       if (refusal !== null) return this.refuse(refusal);
       this.handshake = null;

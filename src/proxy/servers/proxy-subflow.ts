@@ -9,15 +9,12 @@ import type { WatchedServer } from './watched-server.js';
 
 /** An attempt that has not succeeded by then is given up, and another one may begin. */
 const ATTEMPT_TICKS = 5;
-/** An earlier release does not know the command. */
-const UNKNOWN = /^-ERR unknown subcommand/i;
 
 export class ProxySubflow implements ConnectionHandler, InputOwner {
   private readonly connection: Connection;
   private readonly input: PacedInput;
   private handshake: LinkHandshake | null = null;
   private subflow: Subflow | null = null;
-  private isUnknown = false;
   /** The seconds since the last frame, or since the attempt began. */
   private ticks = 0;
 
@@ -39,7 +36,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
   }
 
   get hasFailed(): boolean {
-    return this.subflow === null && !this.isUnknown && this.ticks > ATTEMPT_TICKS;
+    return this.subflow === null && this.ticks > ATTEMPT_TICKS;
   }
 
   /** Called each second. */
@@ -85,7 +82,6 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
 
   private onAnswer(refusal: string | null): void {
     if (refusal !== null) {
-      this.isUnknown = UNKNOWN.test(refusal);
       this.context.log.verbose(
         `${this.server.name} refuses an additional connection for large values: ${refusal}`,
       );

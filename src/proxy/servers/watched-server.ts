@@ -7,7 +7,8 @@ import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import type { FrameVersion } from '../../base/multiplexing/frames.js';
+import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
+import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
@@ -36,7 +37,7 @@ export const RESTING_POLL_MS = 1000;
 const KEEP_ALIVE_MS = 5000;
 /** See `mayBeDormant`. */
 export const DORMANT_POLL_MS = 10_000;
-const PINNING_RELEASE = /^0\.[0-5]\./;
+const MINOR_RELEASE = /^0\.(\d+)\./;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
@@ -70,13 +71,8 @@ export class WatchedServer {
 
   /** Whether the server has said that it takes a shared link from this proxy. */
   sharesLinks = false;
-  frameVersion: FrameVersion = 1;
   isVedette = false;
-  /** Whether it obeys `LOAD_EVICTABLE`. */
-  evictsLoadedScripts = false;
   isDurable = false;
-  /** Whether it is durable, and of a release that can send messages again. */
-  keepsMessages = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
   /** Null if the server does not tell it. */
@@ -203,7 +199,6 @@ export class WatchedServer {
   /** Takes the section `replication` of INFO. */
   noteMode(info: InfoFields): void {
     this.isDurable = info.has('durable_state');
-    this.keepsMessages = info.has('durable_keeps_messages');
   }
 
   close(): void {
@@ -343,8 +338,9 @@ export class WatchedServer {
       );
       const fields = infoFields(reply);
       this.isVedette = fields.has('vedette_version');
-      this.evictsLoadedScripts = this.isVedette && !PINNING_RELEASE.test(fields.get('vedette_version') ?? '');
-      if (this.evictsLoadedScripts) {
+      this.checkRelease(fields);
+      // Only Vedette obeys `LOAD_EVICTABLE`.
+      if (this.isVedette) {
         const sent = new BytesSet(firstSources);
         this.loadScripts(
           connection,
@@ -360,16 +356,21 @@ export class WatchedServer {
       this.noteMode(this.replication);
     });
     this.checkDataset(connection);
-    this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
+    this.askToPrepare(connection, ['SESSION', 'SHARES', String(FRAME_VERSION)], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
         this.noteDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
     });
-    this.askToPrepare(connection, ['SESSION', 'SHARES', '2'], (reply) => {
-      this.frameVersion = reply === 'OK' ? 2 : 1;
-    });
     for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, firstSources);
+  }
+
+  /** The protocol version is the minor release. A later server refuses this proxy's sessions and links itself. */
+  private checkRelease(info: InfoFields): void {
+    const version = Number(MINOR_RELEASE.exec(info.get('vedette_version') ?? '')?.[1] ?? Infinity);
+    if (version >= MIN_PROTOCOL_VERSION) return;
+    this.isPrepared = false;
+    this.problem = `it ${versionRefusal(version)}`;
   }
 
   private checkDataset(connection: ClientConnection): void {

@@ -20,15 +20,11 @@ export interface Outcome {
   readonly tags: readonly number[];
 }
 
-const OPENING = /^\*2\r\n\$\d+\r\n([\w:]+)\r\n:(\d+)\r\n$/;
+/** A server that does not know the proxy's version of sessions makes a shorter id. */
+const OPENING = /^\*2\r\n\$\d+\r\n(\w{34}:[\w:]+)\r\n:(\d+)\r\n$/;
 const OUTCOME = /^\*3\r\n:(\d+)\r\n:(\d+)\r\n(?=\*)/;
 /** Stands for the reply of a command that has had no effect, and whose reply may hold a secret. */
 const REPEATABLE = '?';
-
-/** The id in the token of such a session has two more digits. */
-export function isSecondVersion(token: string): boolean {
-  return token.indexOf(':') === 34;
-}
 
 export function parseOpening(answer: Buffer): Opening | null {
   const match = OPENING.exec(beginningOf(answer));

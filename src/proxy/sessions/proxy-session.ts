@@ -13,7 +13,7 @@ import type { CommandSequence } from '../links/command-sequence.js';
 import type { ServerLink } from '../links/server-link.js';
 import type { Term } from '../servers/watched-server.js';
 import type { Conversation } from '../state/conversation.js';
-import { isSecondVersion, parseOpening, parseOutcome } from './answers.js';
+import { parseOpening, parseOutcome } from './answers.js';
 import { matchOutcome, type Mismatch } from './outcome-check.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
@@ -59,7 +59,7 @@ export class ProxySession {
 
   /** Whether the master of the present link marks the refusals of scripts. */
   get marksRefusals(): boolean {
-    return this.isAttached && this.opened !== null && isSecondVersion(this.opened.token);
+    return this.isAttached;
   }
 
   /** Called before commands are added to the link's output. Returns false if they have to wait. */
@@ -192,7 +192,6 @@ export class ProxySession {
       writes: isLost ? 'lost' : this.writes > 0 ? 'kept' : 'unknown',
       term: opened.term,
       sentEnd,
-      marksRefusals: isSecondVersion(opened.token),
       ...matched,
     };
   }

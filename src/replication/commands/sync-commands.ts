@@ -11,12 +11,7 @@ import { answerCandidate, applyRecord, introduceMember } from '../group/introduc
 import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import {
-  ALL_DIALECTS_CAPABILITY,
-  REDIS_8_CAPABILITY,
-  SHARED_MARKS_CAPABILITY,
-  valkeyVersionOf,
-} from '../master/replica-kind.js';
+import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY, valkeyVersionOf } from '../master/replica-kind.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 import { offerHistory } from '../rewind/master-offer.js';
@@ -228,7 +223,6 @@ function setOption(
       if (isWord(value, 'eof')) options.supportsEof = true;
       else if (isWord(value, 'psync2')) options.supportsPsync2 = true;
       else if (isWord(value, ALL_DIALECTS_CAPABILITY)) options.readsAllDialects = true;
-      else if (isWord(value, SHARED_MARKS_CAPABILITY)) options.readsSharedMarks = true;
       else if (isWord(value, INTERLEAVING_CAPABILITY)) options.takesInterleaved = true;
       else if (isWord(value, REDIS_8_CAPABILITY)) options.isRedis8 = true;
       return true;

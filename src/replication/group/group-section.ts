@@ -74,7 +74,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
-  // Proxies tell this release from earlier ones by it.
+  // Only a proxy of version 6 reads this.
   info.field('durable_keeps_messages', true);
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_handicap', group.handicap);

@@ -3,8 +3,6 @@ import type { Reader } from '../../engine/persistence/snapshot/version-choice.js
 
 /** The capability by which a replica of this server says that it reads all dialects. */
 export const ALL_DIALECTS_CAPABILITY = 'all-dialects';
-/** By this one it says that it reads the mark which several sessions share. */
-export const SHARED_MARKS_CAPABILITY = 'shared-marks';
 /** Redis announces this capability from 8.0 on, and never its version. */
 export const REDIS_8_CAPABILITY = 'rdb-channel-repl';
 

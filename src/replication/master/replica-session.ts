@@ -30,7 +30,6 @@ export class ReplconfOptions implements Announcements {
   supportsPsync2 = false;
   takesInterleaved = false;
   readsAllDialects = false;
-  readsSharedMarks = false;
   isRedis8 = false;
   valkeyVersion: number | null = null;
   /** The introduction of a replica in durable mode; null for any other. */

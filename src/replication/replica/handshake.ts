@@ -9,7 +9,7 @@ import { infoFields } from '../../client/info.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import { parseReport, reportInInfo, type MasterReport } from '../last-copy/master-report.js';
-import { ALL_DIALECTS_CAPABILITY, SHARED_MARKS_CAPABILITY } from '../master/replica-kind.js';
+import { ALL_DIALECTS_CAPABILITY } from '../master/replica-kind.js';
 
 export interface HandshakeOptions {
   /** `masterauth`, null when none is set. */
@@ -99,7 +99,8 @@ const WAIT: HandshakeStep = { kind: 'wait' };
 /** Errors in reply to PING after which the handshake continues, because AUTH follows. */
 const PING_ERRORS_TO_GO_ON = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 
-const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY, SHARED_MARKS_CAPABILITY];
+/** Only a master of version 6 reads `shared-marks`. */
+const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY, 'shared-marks'];
 /** Valkey sends fields that expire only to a replica that announces this version. It then passes CLUSTER SETSLOT on, too. */
 const VALKEY_VERSION = '9.0.0';
 const NO_VERSION_OPTION = '-ERR Unrecognized REPLCONF option: version';

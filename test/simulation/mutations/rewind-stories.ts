@@ -124,7 +124,10 @@ export const unconfirmedWriteInSession: Story = () => {
     { host, port },
     {},
     {
-      onConnect: () => send('SESSION', 'OPEN'),
+      onConnect: () => {
+        send('SESSION', 'VERSION', '3');
+        send('SESSION', 'OPEN');
+      },
       onData: ignore,
       onDrain: ignore,
       onEnd: ignore,

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../../src/proxy/settings.js';
-import { GateRank, type Gate } from '../../../src/engine/server/dispatch/gates.js';
 import { MASTER_NAME, SENTINEL_PORT, SimulatedSentinels } from '../../simulator/world/simulated-sentinels.js';
 import { VirtualClient, type Words } from '../../support/proxied-cluster.js';
 import type { TestReply } from '../../support/resp.js';
@@ -170,17 +169,6 @@ describe('before durable servers', () => {
     group.world.advance(1200);
     group.loseMasterAfter('PUBLISH news 1');
     expect(textsOf(subscriber)).toEqual(['message news 1']);
-  });
-
-  it('a subscriber is closed before servers of an earlier release', () => {
-    const group = new Group([DURABLE]);
-    const refusal: Gate['refusal'] = (_client, { fullName }) =>
-      fullName === 'session|listen' ? 'ERR unknown subcommand' : null;
-    for (const name of SERVERS) group.world.service(name).server.gates.add({ rank: GateRank.Busy, refusal });
-    const subscriber = group.connect(['SUBSCRIBE news']);
-    group.loseMasterAfter();
-    expect(subscriber.isClosed).toBe(true);
-    expect(group.closings).toContain('its last server has kept none');
   });
 
   it('a subscriber of the replica port is closed when its replica is lost', () => {

@@ -9,7 +9,6 @@ import { LinkWriter } from '../../../src/proxy/links/link-writer.js';
 import { matchOutcome } from '../../../src/proxy/sessions/outcome-check.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { NO_TAG, tagOf } from '../../../src/base/resp/reply-tags.js';
-import { GateRank } from '../../../src/engine/server/dispatch/gates.js';
 import { patch, type Patch } from '../../simulation/mutations/patch.js';
 import { ProxiedCluster, type VirtualClient } from '../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup } from '../../support/proxied-group.js';
@@ -49,17 +48,9 @@ function expectMismatch(
   expect(logLines.filter((line) => line.includes('Reply mismatch'))).toHaveLength(1);
 }
 
-it.each([
-  ['with tags', false],
-  ['of a release without tags', true],
-])('a keep-alive during the opening of a session shifts no reply at a master %s', (_, refusesTags) => {
+it('a keep-alive during the opening of a session shifts no reply', () => {
   const group = new ProxiedGroup({ maxClientBytes: 64 * 1024 });
   const { world } = group;
-  world.service(MASTER).server.gates.add({
-    rank: GateRank.Admission,
-    refusal: (_client, { fullName }) =>
-      refusesTags && fullName === 'session|version' ? 'ERR unknown version' : null,
-  });
   const [client, operator] = [group.connect(), group.connect(MASTER)];
   operator.pipeline('SET lock theirs', 'CLIENT PAUSE 1500 WRITE');
   const upload = encodeRequest(['SET', 'large', 'x'.repeat(200_000)]);

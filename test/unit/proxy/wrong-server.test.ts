@@ -1,8 +1,10 @@
 /** A proxy has come to another server than the master, and the sentinels have no news for it. The time is virtual. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { REUSE_MS } from '../../../src/base/platform/host-names.js';
+import { InfoWriter } from '../../../src/engine/server/info.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
+import { ProxiedGroup } from '../../support/proxied-group.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
 
 function start(): { world: SentinelWorld; proxy: Proxy } {
@@ -44,4 +46,24 @@ it('a proxy returns to the named master when the server that it has followed is 
   world.call('server-1', 'REPLICAOF', 'NO', 'ONE');
   world.advance(10_000);
   expect(proxy.master).toEqual({ host: 'server-1', port: SERVER_PORT });
+});
+
+it.each([
+  ['0.5.0', true],
+  ['0.6.0', false],
+])('a proxy refuses a server of %s: %s', (release, isRefused) => {
+  const group = new ProxiedGroup({ maxWaitMs: 500 });
+  const { field } = Object.getOwnPropertyDescriptors(InfoWriter.prototype);
+  const spy = vi.spyOn(InfoWriter.prototype, 'field').mockImplementation(function (
+    this: InfoWriter,
+    name,
+    value,
+  ) {
+    field.value!.call(this, name, name === 'vedette_version' ? release : value);
+  });
+  onTestFinished(() => spy.mockRestore());
+  group.breakLinks();
+  group.world.advance(1000);
+  const reply = JSON.stringify(group.connect().call('INCR n'));
+  expect(reply).toMatch(isRefused ? /runs Vedette 0.5 or earlier.*one release at a time/ : /^1$/);
 });

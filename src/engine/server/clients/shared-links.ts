@@ -5,7 +5,6 @@
 import type { Connection, ConnectionHandler, Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
-import type { FrameVersion } from '../../../base/multiplexing/frames.js';
 import { SharedLink, type SharedLinkOwner } from '../../../base/multiplexing/shared-link.js';
 import type { Subflow } from '../../../base/multiplexing/subflow.js';
 import { NO_OWNER, VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
@@ -16,7 +15,7 @@ import { addressOf } from './clients.js';
 
 /**
  * A link names the addresses that the logs show, so not every user may have one. The right to this command stands for that: it is
- * administrative, the login of a proxy has it, and earlier releases can read it in an ACL file.
+ * administrative, and the login of a proxy has it.
  */
 const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
 /** The time for the answer to a probe is counted in steps, so that a stall of this server does not use it up. */
@@ -60,7 +59,7 @@ export class SharedLinks {
   }
 
   /** The next input of this client is frames. */
-  share(client: Client, name: string, version: FrameVersion): void {
+  share(client: Client, name: string): void {
     const { connection } = client;
     if (connection === null) return;
     const forget = (): void => {
@@ -68,11 +67,7 @@ export class SharedLinks {
       this.started.delete(name);
     };
     this.named.set(name, connection);
-    connection.handler = new Entrance(
-      client,
-      () => this.add(connection, client.user, name, version, forget),
-      forget,
-    );
+    connection.handler = new Entrance(client, () => this.add(connection, client.user, name, forget), forget);
   }
 
   /** The next input of this client is frames of a further connection of a link. Returns false if there is no such link. */
@@ -144,13 +139,7 @@ export class SharedLinks {
     return user.allowsEverything || (command !== undefined && acl.check(user, command, request, 0) === null);
   }
 
-  private add(
-    connection: Connection,
-    user: User,
-    name: string,
-    version: FrameVersion,
-    onClosed: () => void,
-  ): void {
+  private add(connection: Connection, user: User, name: string, onClosed: () => void): void {
     const { server } = this;
     const peer = addressOf(connection, 'remote');
     const owner: SharedLinkOwner = {
@@ -170,7 +159,6 @@ export class SharedLinks {
       },
     };
     const link = new SharedLink(connection, server.platform, this.memory, owner);
-    link.version = version;
     this.links.add(link);
     this.started.set(name, link);
     connection.handler = this.handlerOf(link, link.first);

@@ -118,7 +118,7 @@ export class MessageKeeper implements KeptMessages {
     if (current === null || this.server.role !== 'master') return null;
     const { replid, previous } = this.replication.history.identity;
     if (replid === this.replid) return current;
-    // A master of an earlier release may have been in between, and has recorded no events.
+    // A stock master may have been in between, and has recorded no events.
     const isWhole = previous !== null && current.id.startsWith(previous.replid.slice(0, REPLID_CHARACTERS));
     this.begin(isWhole ? current : null);
     return this.current;

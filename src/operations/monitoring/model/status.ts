@@ -86,7 +86,7 @@ export interface MemberStatus {
   readonly observedMs: number | null;
   /** The wall-clock time at which it went down; null if it runs, or if nobody who answers has seen that. */
   readonly downSinceMs: number | null;
-  /** `vedette 0.1.0`, `redis 7.0.15`, `valkey 9.1.0` */
+  /** `vedette 0.7.0`, `redis 7.0.15`, `valkey 9.1.0` */
   readonly version: string | null;
   /** The address of the master that a replica follows. */
   readonly follows: string | null;

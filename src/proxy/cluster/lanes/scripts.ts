@@ -24,8 +24,8 @@ export function loadScript({ scripts, platform }: ProxyContext, lane: Lane, dige
   const source = scripts.find(digest, platform.hash);
   known.set(digest, source === null ? scripts.additions : 'loaded');
   if (source === null) return false;
-  const sources = lane.shard.server.evictsLoadedScripts ? [source] : scripts.pinnable([source]);
-  if (!lane.shard.server.evictsLoadedScripts) scripts.notePinned(sources);
+  const sources = lane.shard.server.isVedette ? [source] : scripts.pinnable([source]);
+  if (!lane.shard.server.isVedette) scripts.notePinned(sources);
   for (const each of sources) lane.sendCommand(null, commandOf(scripts.loadCommand(each), Kind.Read));
   return true;
 }

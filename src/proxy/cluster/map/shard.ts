@@ -181,7 +181,7 @@ export class Shard implements Route, ServerWatcher {
     const nextHeir = isGone ? (this.heir?.isAvailable === true ? this.heir : heir) : null;
     const hasChanged = usable !== this.usable || isAvailable !== this.isAvailable || nextHeir !== this.heir;
     if (usable !== this.usable && this.slotCount > 0) this.noteChange(usable, nowMs);
-    this.keepsMessages = usable?.keepsMessages ?? this.keepsMessages;
+    this.keepsMessages = usable?.isDurable ?? this.keepsMessages;
     this.isDurable = usable?.isDurable ?? this.isDurable;
     if (usable !== null) this.knowsProxies = this.check.knowsProxies;
     this.usable = usable;

@@ -1,9 +1,7 @@
 /** Values that exceed the limits for requests move to another shard, its replica and its AOF. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
-import { ImportLink } from '../../../../src/cluster/slot-migration/import-link.js';
 import { digestOfDatabases } from '../../../../src/engine/commands/debug/digest.js';
-import { Client } from '../../../../src/engine/server/clients/client.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const SLOT = keySlot('{b}');
@@ -33,19 +31,6 @@ function filled(...commands: readonly (readonly (string | number)[])[]): Cluster
   for (const command of commands) cluster.call('m1', ...command);
   for (const name of cluster.names) expect(cluster.call(name, 'CONFIG', 'SET', ...LIMITS)).toBe('OK');
   return cluster;
-}
-
-/** A target of 0.5.0 does not know the step LIMIT, and applies its limits for clients. */
-function imitateReleasedTarget(): void {
-  vi.spyOn(ImportLink.prototype, 'askOptional').mockImplementation(function (this: ImportLink, _, answer) {
-    this.send(['CLUSTER', 'IMPORTSLOTS', 'UNKNOWN'], answer, true);
-  });
-  const { onData } = Object.getOwnPropertyDescriptors(Client.prototype);
-  vi.spyOn(Client.prototype, 'onData').mockImplementation(function (this: Client, chunk) {
-    onData.value!.call(this, chunk);
-    if (this.isImportingSlots && this.decoder.unreturnedBytes > this.server.queryBufferLimitBytes)
-      this.close();
-  });
 }
 
 function move(cluster: ClusterWorld): { state: string; message: string } {
@@ -88,17 +73,4 @@ test('every type moves, also a string and an element from before the limits were
   expectWholeMove(
     filled(['SETRANGE', '{b}text', LONG_BYTES, 'x'], ['RPUSH', '{b}list', 'x'.repeat(LONG_BYTES)]),
   );
-});
-
-test('a target that applies its limits gets collections in pieces', () => {
-  imitateReleasedTarget();
-  expectWholeMove(filled());
-});
-
-test('the failure at such a target names a key with too long an element, and the source keeps it', () => {
-  imitateReleasedTarget();
-  const cluster = filled(['RPUSH', '{b}list', 'x'.repeat(3 * LONG_BYTES)]);
-  const { state, message } = move(cluster);
-  expect([state, message]).toEqual(['failed', expect.stringMatching(/\{b\}list.*proto-max-bulk-len/)]);
-  expect(cluster.call('m1', 'LLEN', '{b}list')).toBe(25);
 });

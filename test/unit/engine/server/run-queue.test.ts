@@ -197,7 +197,7 @@ describe('the write of a client that has closed', () => {
       'noteMode',
       (noteMode) =>
         function (this: WatchedServer, info) {
-          Object.defineProperty(this, 'frameVersion', { get: () => 1, set: () => undefined });
+          Object.defineProperty(this, 'sharesLinks', { get: () => false, set: () => undefined });
           noteMode.call(this, info);
         },
     );

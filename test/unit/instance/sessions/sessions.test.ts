@@ -61,7 +61,7 @@ describe('a promoted replica', () => {
     proxy.send(['MULTI'], ['INCR', 'n'], ['REPLICAOF', world.address('c'), 6379], ['EXEC'], ['INCR', 'n']);
     expect(proxy.isClosed).toBe(true);
     world.promote('a');
-    expect(world.outcome('a', token, 3)).toEqual([4, 0, []]);
+    expect(world.outcome('a', token, 3)).toEqual([4, 0, ['']]);
   });
 
   it('lacks a unit together with its mark, and so shows the loss', () => {
@@ -86,7 +86,7 @@ describe('the stream', () => {
     );
     const handle = Buffer.alloc(4);
     handle.writeInt32BE(Number.parseInt(token.slice(0, 8), 16) >>> 2);
-    const mark = `session  ${handle.latin1Slice()}\x04\x01\x02\x02\x0c4::1\r\n4::2\r\n`;
+    const mark = `session  ${handle.latin1Slice()}\x04\x01\x02\x02\x1411:@=30E\r\n:1\r\n4::2\r\n`;
     const words = stream.split(/(?:^|\r\n)(?:\*\d+\r\n)?\$\d+\r\n/).slice(1);
     expect(words).toEqual(['MULTI', 'INCR', 'n', 'INCR', 'n', 'REPLCONF', 'CAPA', mark, 'EXEC\r\n']);
   });
@@ -234,7 +234,7 @@ describe('the limits:', () => {
     const { world, proxy, token } = start('session-max-reply-bytes 100');
     proxy.send(['SET', 'k', 'x'.repeat(200)], ['GETDEL', 'k'], ['INCR', 'n']);
     world.promote('b');
-    expect(world.outcome('b', token, 0)).toEqual([3, 3, ['+OK\r\n']]);
+    expect(world.outcome('b', token, 0)).toEqual([3, 3, ['+OK\r\n', '', ':1\r\n']]);
     expect(world.outcome('b', token, 2)).toEqual([3, 3, [':1\r\n']]);
   });
 

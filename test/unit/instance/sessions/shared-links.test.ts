@@ -7,7 +7,6 @@ import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { Proxy } from '../../../../src/proxy/proxy.js';
 import { SessionTable } from '../../../../src/instance/sessions/session-table.js';
 import { applySharedMark } from '../../../../src/instance/sessions/shared-mark.js';
-import { parseRecord } from '../../../../src/instance/sessions/records.js';
 import type { VirtualConnection } from '../../../../src/base/multiplexing/virtual-connection.js';
 import {
   MASTER_NAME,
@@ -339,22 +338,11 @@ it('the writes of a turn share one mark, from which the next master answers each
   expect(clients[0].call('GET n')).toBe('20');
 });
 
-it('a replica of an earlier release gets all sessions again, and then only marks that it reads', () => {
-  const world = new SessionWorld().start('a', null).start('b', 'a');
-  const proxy = world.connect('a');
-  const [id] = proxy.open().split(':');
-  const shared = world.streamOf('a', () => proxy.call('INCR', 'n'));
-  expect(shared).not.toContain(id);
-  expect(parseRecord(/session [^]*(?=\r\n\*1)/.exec(shared)![0])).toBeNull();
-
-  const earlier = world.connect('a');
-  earlier.call('REPLCONF', 'listening-port', 7000, 'capa', 'psync2', 'capa', 'all-dialects');
-  const again = world.streamOf('a', () => {
-    earlier.handler.onData(Buffer.from('PSYNC ? -1\r\n'));
-    world.advance(200);
-  });
-  expect(again).toContain(`session ${id} default 1 1 1 1 4::1\r\n`);
-  expect(world.streamOf('a', () => proxy.call('INCR', 'n'))).toContain(`session ${id} default 2 1 2 2 4::2`);
+it('a proxy of 0.5.0 or earlier is refused with the upgrade step, and the probes of 0.6.0 succeed', () => {
+  const proxy = new SessionWorld().start('a', null).connect('a');
+  expect(proxy.send(['SESSION', 'VERSION', 2], ['SESSION', 'SHARES', 1])).toEqual(['OK', 'OK']);
+  for (const command of [['OPEN'], ['SHARE', 1, 'name']])
+    expect(JSON.stringify(proxy.call('SESSION', ...command))).toMatch(/OLDRELEASE .*one release at a time/);
 });
 
 it('a shared mark with random damage leaves whole replies, or is refused', () => {
