@@ -67,12 +67,11 @@ export class SlotRecovery {
   promote({ groupView, shard, own }: LocalView, accepted: string, done: Done): void {
     if (!own.hasData) return done('it has no data');
     const plan = planRecovery(groupView, shard, own);
-    if (plan === null) return this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], done);
     if (typeof plan === 'string') return done(plan);
     const unannounced = plan.lost.difference(parseSlots(accepted));
     if (unannounced.size > 0)
       return done(
-        `that would also lose ${describeLostSlots(unannounced)}; run \`vedette group accept-loss\` of this release again`,
+        `that would also lose ${describeLostSlots(unannounced)}; run \`vedette group accept-loss\` again`,
       );
     this.server.order([MEMBER_COMMAND, 'PROMOTE', formatRanges(plan.slots)], done);
   }

@@ -1,8 +1,7 @@
 /** The reasons against `accept-loss`. Pure. */
-import { compareHistories } from '../../failover/durable/history.js';
 import { serverIn, type ServerReport } from '../model/report.js';
 import type { LocalView } from './local-view.js';
-import { hasVote, historyOf, mostCurrentServer } from './shard-view.js';
+import { mostCurrentServer } from './shard-view.js';
 
 /** Why `accept-loss` at this server would give up more than is lost; null if nothing shows that. */
 export function refusalOfLoss(local: LocalView): string | null {
@@ -22,14 +21,7 @@ export function refusalOfLoss(local: LocalView): string | null {
   if (starting !== undefined)
     return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
   const best = mostCurrentServer(holders) ?? own;
-  // Members of 0.5.0 name the first of equal servers, whether or not it has a vote.
-  const firstWithoutVote = mostCurrentServer(holders.filter((each) => !hasVote(each)));
-  const isEqual =
-    own === firstWithoutVote &&
-    own.view !== null &&
-    best.view !== null &&
-    compareHistories(historyOf(own.view), historyOf(best.view)) === 0;
-  return best === own || isEqual ? null : `${best.name} has more of the data; name that member`;
+  return best === own ? null : `${best.name} has more of the data; name that member`;
 }
 
 /** A member that has just started answers before it takes part in the group. */

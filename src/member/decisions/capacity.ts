@@ -16,7 +16,7 @@ export const EQUAL_LIMIT_SHARE = 0.98;
 /** A report is older than the data, and a new master needs buffers for its replicas. */
 const FLOOR_MARGIN = 1.1;
 
-/** The layout has the memory of the machines that do not answer. Undefined for a member of 0.5.0. */
+/** The layout has the memory of the machines that do not answer. Undefined if it has no record of this one. */
 export function memoryOf(groupView: GroupView, name: MemberName): MachineMemory | undefined {
   const report = groupView.reportOf(name);
   if (report !== undefined) return report.memory;

@@ -18,12 +18,11 @@ export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[]
 
 /**
  * Why a new member that replaces a lost machine is not ready; null if the next restart of another member is safe, or if waiting would
- * not help. A shard that is down needs its operator, and members of 0.5.0 replace a machine only when all have the new list.
+ * not help. A shard that is down needs its operator.
  */
 export function replacementNote(groupView: GroupView, layout: ShardedLayout): Note | null {
   const { own, list, shards } = groupView;
-  const acceptors = acceptorsOf(layout).flatMap((name) => groupView.reportOf(name) ?? []);
-  if (own.agreedNames !== undefined || acceptors.some(({ memory }) => memory === undefined)) return null;
+  if (own.agreedNames !== undefined) return null;
   const isLost = (name: MemberName): boolean =>
     !list.names.includes(name) && groupView.reportOf(name) === undefined;
   const lost = acceptorsOf(layout).filter(isLost);

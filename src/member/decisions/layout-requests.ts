@@ -164,7 +164,6 @@ function refusalOfLimit(
   for (const name of after.members) {
     const presentBytes = limitOn(groupView, name, before.memoryDivisor, layout);
     const limitBytes = limitOn(groupView, name, after.memoryDivisor, next);
-    // The command has asked the servers of 0.5.0 itself.
     if (presentBytes === undefined || limitBytes === undefined) continue;
     if (limitBytes >= EQUAL_LIMIT_SHARE * presentBytes) continue;
     if (!isPlaced(after)) return `the servers of ${shardName(after)} are still moving`;

@@ -44,7 +44,7 @@ export function areAllSlotsServed({ shards }: GroupView): boolean {
   return shards.reduce((sum, { slotCount }) => sum + slotCount, 0) >= SLOT_COUNT;
 }
 
-/** The slots that are in the data of no running server; null if a server of an earlier release does not name its slots. */
+/** The slots that are in the data of no running server; null if they are unknown, because a replica is in sync with a master that does not report. */
 export function unclaimedSlots(groupView: GroupView): SlotSet | null {
   const slots = SlotSet.all();
   for (const shard of groupView.shards) {
@@ -60,14 +60,16 @@ export function undecidedShards(groupView: GroupView): ShardView[] {
   return groupView.shards.filter((shard) => ['down', 'unknown'].includes(dataStateOf(groupView, shard)));
 }
 
-/** For the server with the best copy of a shard that takes no writes. A text is the reason against it, and null stands for an earlier release. */
+/** For the server with the best copy of a shard that takes no writes. A text is the reason against it. */
 export function planRecovery(
   groupView: GroupView,
   shard: ShardView,
   { view }: ServerReport,
-): Recovery | string | null {
+): Recovery | string {
   const unclaimed = unclaimedSlots(groupView);
-  if (unclaimed === null || view?.node?.ranges === undefined) return null;
+  if (view === null) return 'its server does not run';
+  if (unclaimed === null || view.node?.ranges === undefined)
+    return 'a replica is still in sync with a master whose member does not answer, so its slots are unknown; try again';
   const slots = parseSlots(view.node.ranges);
   const assigned = parseSlots(view.node.assignedRanges ?? view.node.ranges);
   const others = groupView.shards.filter((each) => each !== shard);

@@ -32,7 +32,7 @@ export async function acceptLoss(
 ): Promise<void> {
   const plan = await checkedPlan(access, member);
   const { forcedVersion, abandoned, promotions, emptied, lostSlots } = plan;
-  const lostCount = lostSlots?.size ?? 0;
+  const lostCount = lostSlots.size;
   const refusals = [...plan.refusals];
   if (abandoned.length + promotions.length + lostCount === 0)
     throw new ServeError('REFUSED', refusals.join('\n') || `${member} has no shard`);
@@ -45,7 +45,7 @@ export async function acceptLoss(
   if (lostCount > 0 && (await confirm?.()) === false) throw new ServeError('REFUSED', 'Nothing was changed.');
 
   if (forcedVersion !== null) await sendWhenIdle(access, member, 'force-layout', String(forcedVersion));
-  const ranges = lostSlots === null ? '' : formatSlots(lostSlots);
+  const ranges = formatSlots(lostSlots);
   const failures: string[] = [];
   for (const local of promotions) {
     try {
@@ -58,7 +58,7 @@ export async function acceptLoss(
   if (failures.length > 0 && (lostCount > 0 || failures.length === promotions.length))
     throw new ServeError('REFUSED', failures.join('\n'));
   for (const refusal of [...failures, ...refusals]) screen.line(refusal);
-  if (lostSlots === null || lostCount === 0) return;
+  if (lostCount === 0) return;
   await reopenLostSlots(
     access,
     { platform: access.machine, print: (line) => screen.line(line) },
@@ -83,7 +83,7 @@ async function checkedPlan(access: MemberAccess, member: MemberName): Promise<Lo
       );
     const plan = planLoss(groupView);
     // The reports of the two ends of a slot move are from different moments, so its slots can seem lost once.
-    if (plan.lostSlots === null || plan.lostSlots.isSubsetOf(former)) {
+    if (plan.lostSlots.isSubsetOf(former)) {
       for (const local of plan.promotions) await expectNoMaster(access, local);
       return plan;
     }

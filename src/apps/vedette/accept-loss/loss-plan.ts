@@ -27,18 +27,16 @@ export interface LossPlan {
   readonly promotions: readonly LocalView[];
   /** The shards without any data, which begin anew. */
   readonly emptied: readonly ShardView[];
-  /** The slots that lose all keys; null if servers of an earlier release leave that unknown. */
-  readonly lostSlots: SlotSet | null;
+  /** The slots that lose all keys. */
+  readonly lostSlots: SlotSet;
   /** Why the other servers of the member stay as they are. */
   readonly refusals: readonly string[];
 }
 
 export function planLoss(groupView: GroupView): LossPlan {
-  const { own, group, contacts, all } = groupView;
+  const { own, group, contacts } = groupView;
   const layout = shardedLayoutOf(group);
-  // Members of 0.5.0 report no memory, and do not know the order.
-  const forced =
-    layout && all.every(({ memory }) => memory !== undefined) ? forcedLayout(groupView, layout) : null;
+  const forced = layout && forcedLayout(groupView, layout);
   if (layout === null || forced === null)
     return { forcedVersion: null, abandoned: [], ...planShards(groupView) };
   return {
@@ -75,7 +73,7 @@ function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'aba
   return {
     promotions,
     emptied,
-    lostSlots: isTotal || unclaimed === null ? unclaimed : lost,
+    lostSlots: isTotal ? unclaimed : lost,
     refusals: [...refusals.values()],
   };
 }
@@ -105,9 +103,7 @@ export function describeExtent(
   if (abandoned.length > 0) lines.unshift(`This takes ${abandoned.join(', ')} out of the layout.`);
   for (const shard of emptied)
     lines.push(`No running member has data of ${describeShard(shard)}, so it begins empty.`);
-  if (lostSlots === null)
-    lines.push('Whole slots may be lost too, which servers of an earlier release cannot tell.');
-  else if (lostSlots.size > 0)
+  if (lostSlots.size > 0)
     lines.push(
       `This gives up ${describeLostSlots(lostSlots)} (${counted(lostSlots.size, 'slot')}), because no running server has their data.`,
     );

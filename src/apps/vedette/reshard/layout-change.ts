@@ -135,7 +135,7 @@ export class LayoutChange {
   /** @throws NotYet, ServeError if the data would not fit in that layout */
   private async checkedMoves(desired: ShardedLayout): Promise<Move[]> {
     const { groupView, layout } = await this.observe();
-    const limits = await futureLimits(this.context.masters, groupView, finishedLayout(desired));
+    const limits = futureLimits(groupView, finishedLayout(desired));
     const shards = await this.reconciler.readFitting((present) => {
       const loads = loadsIn(desired, present);
       return shortagesAfter(loads, planMoves(loads), limits);

@@ -82,7 +82,7 @@ export class SlotReconciler {
 
   /** Resolves to whether slots had to move. */
   private async round(onPlan: (leftSlots: number) => void): Promise<boolean> {
-    // Clients keep writing, and a target of 0.4.0 does not check its memory itself.
+    // Clients keep writing, so each round checks the memory again.
     const shards = await this.readFitting((all) => shortagesAfter(all, nextBatches(planMoves(all))));
     const open = shards.find(({ hasOpenSlots }) => hasOpenSlots);
     if (open !== undefined) {
