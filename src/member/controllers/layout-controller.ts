@@ -2,7 +2,8 @@
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { acceptorsOf, decideConsensus, isLayoutMajority } from '../decisions/layout-consensus.js';
-import { convergedLayout, hasNoSlots } from '../decisions/layout-convergence.js';
+import { convergedLayout } from '../decisions/layout-convergence.js';
+import { hasNoSlots } from '../decisions/shard-move.js';
 import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import {

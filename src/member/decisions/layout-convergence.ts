@@ -1,13 +1,11 @@
 /** The steps by which the members approach the goal of a sharded layout, and replace machines. None gives up a copy without evidence. Pure. */
-import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { isPlaced, nextVersion, type NamedShard, type ShardedLayout } from '../model/layout.js';
+import { nextVersion, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import { SHARD_SIZE, type MemberName } from '../model/member-list.js';
-import { hasSlots, type Report } from '../model/report.js';
-import { shortageForMove } from './capacity.js';
+import type { Report } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 import { decidePlacement, recordedMemory } from './layout-requests.js';
-import type { ShardView } from './shard-view.js';
+import { ShardMove } from './shard-move.js';
 
 /** No server has this id. */
 const NO_OWNER = '0';
@@ -18,14 +16,6 @@ export interface LastingFacts {
   readonly drained: readonly NamedShard[];
   /** The machines that do not answer. */
   readonly silent: readonly MemberName[];
-}
-
-/** The shard's servers may be gone, so the masters of the other shards must account for all slots. */
-export function hasNoSlots({ shards }: GroupView, shard: ShardView): boolean {
-  const others = shards.filter((other) => other !== shard && other.isWritable);
-  return (
-    others.reduce((sum, { slotCount }) => sum + slotCount, 0) === SLOT_COUNT && !shard.servers.some(hasSlots)
-  );
 }
 
 /** The step that the members take without an operator. It is the same object if there is none. */
@@ -52,7 +42,9 @@ export function convergedLayout(
     ),
   );
   const shards = layout.shards.flatMap((shard, index) =>
-    facts.drained.includes(shard) ? [] : movedShard(groupView, shard, groupView.shards[index], receivers),
+    facts.drained.includes(shard)
+      ? []
+      : new ShardMove(groupView, shard, groupView.shards[index]).next(receivers),
   );
   // A first owner that returns to its shard with an empty directory must not take those slots again.
   const firstOwners = layout.firstOwners.map((id, index) => {
@@ -117,60 +109,4 @@ function withoutLostTargets(
     !after.machines.includes(name) &&
     (before.machines.includes(name) || groupView.reportOf(name) === undefined);
   return { ...shard, target: shard.target.map((name) => (isLost(name) ? (free.shift() ?? name) : name)) };
-}
-
-/** @param receivers the machines that are copying a shard. Each copies one at a time. */
-function movedShard(
-  groupView: GroupView,
-  shard: NamedShard,
-  view: ShardView,
-  receivers: Set<MemberName>,
-): NamedShard {
-  if (isPlaced(shard)) return shard;
-  const { members, target, leaving } = shard;
-  const surplus = members.filter((name) => !target.includes(name));
-  const isLost = (name: MemberName): boolean =>
-    surplus.includes(name) && groupView.reportOf(name) === undefined;
-  const replacing = (former: MemberName, successor: MemberName): MemberName[] =>
-    members.map((name) => (name === former ? successor : name));
-  // Taking a move back changes no host.
-  if (leaving !== undefined && target.includes(leaving) && surplus.length > 0) {
-    const former = surplus.find((name) => !view.isInSync(name)) ?? surplus[0];
-    return { ...shard, members: replacing(former, leaving), leaving: former };
-  }
-  const isEmpty = view.master?.hasData !== true && hasNoSlots(groupView, view);
-  // A server may have the last copy of a write until a committed record lacks its vote.
-  const isDispensable = (name: MemberName): boolean => isEmpty || view.hasVote(name) === false;
-  const isSettled = (name: MemberName): boolean =>
-    isLost(name) || (view.isInSync(name) && view.hasVote(name) === true);
-  if (leaving !== undefined && view.isWritable && isDispensable(leaving) && members.every(isSettled))
-    return { ...shard, leaving: undefined };
-  if (surplus.length === 0) return { ...shard, members: target };
-
-  const broken = surplus.find((name) => !view.isInSync(name));
-  const dropped = surplus.find((name) => isLost(name) && isDispensable(name));
-  const mayBegin =
-    leaving === undefined &&
-    view.isWritable &&
-    members.every((name) => name === broken || isLost(name) || view.isInSync(name));
-  const replaced =
-    dropped ??
-    (mayBegin
-      ? (surplus.find(isLost) ?? broken ?? surplus.find((name) => name !== view.master?.name) ?? surplus[0])
-      : undefined);
-  if (replaced === undefined) return shard;
-  const successor = target.find(
-    (name) =>
-      !members.includes(name) &&
-      !receivers.has(name) &&
-      groupView.reportOf(name)?.phase === 'running' &&
-      shortageForMove(groupView, view, name) === null,
-  );
-  if (successor === undefined) return shard;
-  receivers.add(successor);
-  return {
-    ...shard,
-    members: replacing(replaced, successor),
-    leaving: dropped === undefined ? replaced : leaving,
-  };
 }
