@@ -330,6 +330,8 @@ export interface Disk {
   readFile(path: string, callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void): void;
   rename(from: string, to: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
   unlink(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
+  /** As {@link removeTreeSync}, for a directory with large files. */
+  removeTree(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
   /** The room that is left on the disk of a folder; null if the system does not tell. It may call back at once. */
   freeBytes?(path: string, callback: (bytes: number | null) => void): void;
   /** Makes renames and unlinks in a directory durable. */

@@ -105,7 +105,7 @@ export class ShardView {
   }
 }
 
-export function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
+function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
   return { term: { number: term, owner: termOwner as MemberId }, offset };
 }
 
@@ -129,7 +129,7 @@ export function mostCurrentServer(servers: readonly ServerReport[]): ServerRepor
   return servers.find(isItsMaster) ?? longest;
 }
 
-export function hasVote({ view }: ServerReport): boolean {
+function hasVote({ view }: ServerReport): boolean {
   return view?.isWholeVoter === true;
 }
 

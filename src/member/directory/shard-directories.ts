@@ -2,6 +2,7 @@
 import { basename, join, sep } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 import { hasExpired } from '../decisions/removal.js';
 import type { ShardId } from '../model/layout.js';
 import type { OperatorConfig } from '../model/settings.js';
@@ -15,14 +16,16 @@ const SET_ASIDE = /^shard-\d+\.removed-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d
 /** What a server or its repair has saved from being overwritten. */
 const RESCUED = /^(lost-|replaced-|damaged-)/;
 const KEPT_FOR_GOOD = 'which only an operator deletes.';
+const DELETE_RETRY_MS = 3_600_000;
 const RETENTION_DAYS = SET_ASIDE_RETENTION_MS / 86_400_000;
 
 export class ShardDirectories {
   /** The names of the directories that were set aside; null before they are listed. */
   private names: string[] | null = null;
+  private isDeleting = false;
 
   constructor(
-    private readonly platform: Pick<Platform, 'disk' | 'clock'>,
+    private readonly platform: Pick<Platform, 'disk' | 'clock' | 'timers'>,
     private readonly folder: Folder,
     private readonly directory: string,
     private readonly config: OperatorConfig,
@@ -56,7 +59,9 @@ export class ShardDirectories {
 
   /** @throws the system's error */
   delete(shard: ShardId): void {
-    this.remove(this.folder.directoryOf(shard));
+    const path = this.folder.directoryOf(shard);
+    this.keepLastingFiles(path);
+    this.platform.disk.removeTreeSync(path);
   }
 
   /** Deletes what has been kept long enough, and names the rest. @throws the system's error */
@@ -68,12 +73,8 @@ export class ShardDirectories {
     return names.flatMap((name): Note[] => {
       const path = join(this.directory, name);
       const setAsideAtMs = Date.parse(name.replace(SET_ASIDE, '$1-$2-$3T$4:$5:$6Z'));
-      const isExpired = hasExpired(setAsideAtMs, clock.nowMs(), isGroupSettled);
-      if (isExpired) {
-        this.log.notice(`Deleting ${path}, because it has been kept for ${RETENTION_DAYS} days.`);
-        this.remove(path);
-      }
-      if (isExpired || disk.statusSync(path) === null) {
+      if (hasExpired(setAsideAtMs, clock.nowMs(), isGroupSettled)) this.expire(path);
+      if (disk.statusSync(path) === null) {
         this.names = null;
         return [];
       }
@@ -87,9 +88,18 @@ export class ShardDirectories {
     });
   }
 
-  private remove(path: string): void {
+  /** Deleting large files synchronously would delay the machine's heartbeat and its proxy. */
+  private expire(path: string): void {
+    const { disk, timers } = this.platform;
+    if (this.isDeleting || disk.statusSync(path) === null) return;
     this.keepLastingFiles(path);
-    this.platform.disk.removeTreeSync(path);
+    this.log.notice(`Deleting ${path}, because it has been kept for ${RETENTION_DAYS} days.`);
+    this.isDeleting = true;
+    disk.removeTree(path, (error) => {
+      if (error === null) return void (this.isDeleting = false);
+      this.log.warning(`Cannot delete ${path}: ${systemErrorText(error)}`);
+      timers.after(DELETE_RETRY_MS, () => (this.isDeleting = false));
+    });
   }
 
   private keepLastingFiles(path: string): void {

@@ -108,6 +108,9 @@ test('saved writes and files of an operator outlast the expiry of a removed serv
   const { member, process } = world.machine('a');
   const { config } = member!['settings'];
   new ShardDirectories(process, member!['folder'], DIRECTORY, config, member!['log']).reconcile(true);
+  // The deletion does not block the member.
+  expect(disk.status(removed)).not.toBeNull();
+  world.until(() => disk.status(removed) === null, LIMIT_MS);
   expect(directoriesAt(world, 'a')).toEqual(['shard-1', 'shard-2.kept']);
   const kept = `${DIRECTORY}/${disk.list(DIRECTORY).at(-1)}`;
   expect(disk.list(kept)).toEqual(lasting.map((name) => name.split('/')[0]));

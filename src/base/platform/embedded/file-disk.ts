@@ -56,6 +56,10 @@ export class FileDisk implements Disk {
     this.machine.unlink(this.absolutePath(path), this.told(callback));
   }
 
+  removeTree(path: string, callback: Done): void {
+    this.machine.removeTree(this.absolutePath(path), this.told(callback));
+  }
+
   syncDirectory(path: string, callback: Done): void {
     this.machine.syncDirectory(this.absolutePath(path), this.told(callback));
   }

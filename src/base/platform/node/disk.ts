@@ -14,6 +14,7 @@ import {
   readFileSync,
   rename,
   renameSync,
+  rm,
   rmSync,
   statfs,
   statSync,
@@ -90,6 +91,10 @@ export class NodeDisk implements Disk {
 
   unlink(path: string, callback: Done): void {
     unlink(path, callback);
+  }
+
+  removeTree(path: string, callback: Done): void {
+    rm(path, { recursive: true, force: true }, callback);
   }
 
   freeBytes(path: string, callback: (bytes: number | null) => void): void {

@@ -94,6 +94,10 @@ export class ProcessDisk implements Disk {
     this.perform('unlink', () => this.system.unlink(this.absolutePath(path)), callback);
   }
 
+  removeTree(path: string, callback: Done): void {
+    this.perform('unlink', () => this.system.removeTree(this.absolutePath(path)), callback);
+  }
+
   syncDirectory(path: string, callback: Done): void {
     this.perform(
       'sync',
