@@ -7,6 +7,7 @@
  * - 7: 0.7.0. Requests, reports, introductions and votes carry the version. Votes and consistency results name outvoted servers. The cluster bus demands the secret.
  *   Requests prove the password itself, and keyrings count the retired ones.
  *   Reports have the identity of the dataset and the signs of other data, and members remember the generations of each other's volumes. The admin commands of a take-over are gone.
+ *   Layouts record the directories of their voters, and members with `--cluster` vote on theirs.
  *   A proxy may log in as an ACL user, in its requests and its tunnels.
  *   Tools and proxies send the version too. A report has one record for each server, as in the model. Servers refuse earlier versions of sessions and frames.
  *

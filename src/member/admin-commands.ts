@@ -16,7 +16,7 @@ import { LocalView } from './decisions/local-view.js';
 import type { Folder } from './directory/folder.js';
 import type { Forming } from './forming.js';
 import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
-import { layoutRequestShape, shardIdShape } from './model/layout.js';
+import { isShardedLayout, layoutRequestShape, shardIdShape, type ShardedLayout } from './model/layout.js';
 import { serverName } from './model/member-list.js';
 import { sentenceOf, type Report } from './model/report.js';
 import type { Peers } from './peers/peers.js';
@@ -43,6 +43,8 @@ export interface AdminContext {
 
 /** These give data up, so they are judged by reports from after the request. */
 export const LOSSY_COMMANDS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
+
+const NOT_SHARDED = 'this group was set up without --shards';
 
 export function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
   const { order, subject } = request;
@@ -112,9 +114,14 @@ function changeLayout(
   done: AdminCallback,
 ): void {
   const { layouts } = servers;
-  if (layouts === null) return done('this group was set up without --shards');
+  if (layouts === null) return done(NOT_SHARDED);
   if (!isRunning || !servers.haveBegun) return done('this member has not joined a group; try again');
-  if (order === 'finish-layout') return layouts.request(decideFinish, done);
+  const request = (decide: (groupView: GroupView, layout: ShardedLayout) => ShardedLayout | string): void =>
+    layouts.request(
+      (groupView, layout) => (isShardedLayout(layout) ? decide(groupView, layout) : NOT_SHARDED),
+      done,
+    );
+  if (order === 'finish-layout') return request(decideFinish);
   if (order === 'force-layout') {
     const version = parseJson(subject, count);
     if (version === null) return done('the requested version is not valid');
@@ -123,11 +130,11 @@ function changeLayout(
   if (order === 'empty-shard') {
     const id = parseJson(subject, shardIdShape);
     if (id === null) return done('the requested shard is not valid');
-    return layouts.request((groupView, layout) => decideEmptying(groupView, layout, id), done);
+    return request((groupView, layout) => decideEmptying(groupView, layout, id));
   }
-  const request = parseJson(subject, layoutRequestShape);
-  if (request === null) return done('the requested layout is not valid');
-  layouts.request((groupView, layout) => decideChange(groupView, layout, request), done);
+  const goal = parseJson(subject, layoutRequestShape);
+  if (goal === null) return done('the requested layout is not valid');
+  request((groupView, layout) => decideChange(groupView, layout, goal));
 }
 
 /** @param subject a `serverName`; it may be empty if the member has only one server */

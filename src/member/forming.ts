@@ -6,6 +6,7 @@ import { decideFormation, type Formation } from './decisions/formation.js';
 import { sizeOf } from './decisions/group-size.js';
 import { firstLayout } from './decisions/layout.js';
 import { GroupView } from './decisions/group-view.js';
+import { withVoters } from './decisions/layout-consensus.js';
 import { firstShardedLayout } from './decisions/layout-requests.js';
 import type { Folder } from './directory/folder.js';
 import type { Sign } from './model/dataset.js';
@@ -130,7 +131,7 @@ export class Forming {
           id: machine.platform.random.hex(40),
           founder: self,
           size: sizeOf(list),
-          layout,
+          layout: layout && withVoters(layout, formation.reports),
           signs,
         };
         folder.setGroupFileAside();

@@ -44,7 +44,7 @@ type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 
 export function localReport(parts: MemberParts, status: MemberStatus): Report {
   const { settings, folder } = parts;
   const { state } = folder;
-  const { servers, sentinel, onlyJob, layoutVote } = parts.servers.describe(status.phase === 'running');
+  const { servers, sentinel, onlyJob } = parts.servers.describe(status.phase === 'running');
   const notes = parts.notes.all;
   const { signs, ignoresFiles } = parts.forming;
   const { awaitedDatasets } = parts.datasets;
@@ -89,7 +89,7 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
     servers: servers.map((server) => withMemberStatus(server, status, notes)),
     sentinel,
     onlyJob,
-    layoutVote,
+    layoutVote: state.layoutVote,
   };
 }
 

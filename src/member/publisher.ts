@@ -66,7 +66,11 @@ export class Publisher {
       addresses,
     ];
     if (this.hasChanged('proxy report', forProxies))
-      this.proxyReport = isSharded(report.list) ? { ...report, servers: [] } : report;
+      this.proxyReport = {
+        ...report,
+        servers: isSharded(report.list) ? [] : report.servers,
+        layoutVote: undefined,
+      };
     if (this.hasChanged('routing', [routing, forProxies, access])) {
       this.routing = routing;
       this.revisions.routing++;

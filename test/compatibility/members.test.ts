@@ -7,7 +7,7 @@ import type { Reply } from '../../src/client/reply.js';
 import { DAMAGED_FILES } from '../simulator/serve/damage.js';
 import { DIRECTORY, type ServedWorld } from '../simulator/serve/served-world.js';
 import { freeMemberPort } from '../support/ports.js';
-import { connect } from '../support/served-calls.js';
+import { connect, LIMIT_MS } from '../support/served-calls.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { runVedetteIn } from '../support/virtual-commands.js';
 import { filesIn, hostOf, numbersIn, startedFrom, type RecordedMembers } from './recorded-members.js';
@@ -121,6 +121,15 @@ describe.each(groups)('the folders of release $release give $title', ({ folder, 
     }
   }
 
+  /** The stored layout has none, so this takes a vote on its next version. */
+  function untilVotersAreRecorded(world: ServedWorld): void {
+    const reports = () => holders.map((number) => world.machine(hostOf(number)).member!.report);
+    world.until(
+      () => reports().every(({ id, group }) => group?.layout?.voters?.some((voter) => voter.id === id)),
+      LIMIT_MS,
+    );
+  }
+
   test('their group, data, users and settings, and outlive the loss of a master', async () => {
     const world = startedFrom(folder, recorded);
     expectOwnFiles(world);
@@ -131,6 +140,7 @@ describe.each(groups)('the folders of release $release give $title', ({ folder, 
     }
     expectData(world);
     expectChanges(world);
+    if (isCluster || shardCount !== undefined) untilVotersAreRecorded(world);
     const [master] = shardCount === undefined ? world.masters : world.mastersOf(1);
     world.kill(master);
     const ask = logIn(

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { infoFields } from '../../src/client/info.js';
 import { fieldsOf } from '../../src/client/reply.js';
-import { PASSWORD } from '../simulator/serve/served-world.js';
+import { MEMBERS_PATH, PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';
@@ -226,6 +226,27 @@ test('a cluster is upgraded, although masters fail meanwhile, and members can go
   group.untilReady();
   group.until(() => electingHosts(group).length === group.hosts.length);
   survivesItsMaster(group);
+});
+
+test('a cluster changes its shards only when all members are upgraded', () => {
+  const members = [...'abcdefghi'];
+  const group = new MixedGroup({ members, isCluster: true, hasMembersFile: true });
+  const { current } = group;
+  const layoutAt = (host: string) => group.worldOf(host).machine(host).member!.report.group!.layout!;
+  for (const host of 'abcdefgh') group.restart(host);
+  const twelve = [...members, ...'jkl'];
+  const options = { members: twelve, isCluster: true, hasMembersFile: true };
+  for (const host of 'jkl') current.start(host, options);
+  for (const host of members) current.virtualWorld.host(host).disk.put(MEMBERS_PATH, twelve.join());
+  group.until(() => current.notesOf('a').join().includes('before all members are upgraded, and i:6379 runs'));
+  current.advance(3000);
+  expect(members.map((host) => layoutAt(host).version)).toEqual(members.map(() => 1));
+
+  group.stop('i');
+  group.start('i', current, options);
+  group.until(() => members.every((host) => layoutAt(host).shards.length === 4));
+  expect(layoutAt('i').voters).toHaveLength(9);
+  group.expectAllWrites();
 });
 
 test('a sharded group is upgraded, although a machine fails meanwhile, and members can go back', () => {

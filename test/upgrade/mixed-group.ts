@@ -58,9 +58,9 @@ export class MixedGroup {
     return this.worlds.get(host)!;
   }
 
-  start(host: string, world: ServedWorld): void {
+  start(host: string, world: ServedWorld, options = this.options): void {
     this.worlds.set(host, world);
-    world.start(host, this.options);
+    world.start(host, options);
   }
 
   stop(host: string): void {

@@ -3,7 +3,7 @@ import { formatAddress } from '../../client/address.js';
 import { asWord } from '../../base/resp/ascii.js';
 import type { AdmissionFacts } from '../decisions/admission.js';
 import type { ServerFiles } from '../directory/server-files.js';
-import { shardedLayoutOf, type ShardedLayout } from '../model/layout.js';
+import { isShardedLayout, type Layout, type ShardedLayout } from '../model/layout.js';
 import { addressOf, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { Group } from '../model/report.js';
 
@@ -37,13 +37,20 @@ export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionF
 
 export function renamedGroup(group: Group, rename: Renaming): Group {
   const { founder, layout } = group;
-  const sharded = shardedLayoutOf(group);
-  if (sharded !== null) return { ...group, founder: rename(founder), layout: renamedLayout(sharded, rename) };
-  const shards = layout?.shards.map(({ members }) => ({ members: members.map(rename) })) ?? [];
-  return { ...group, founder: rename(founder), layout: layout && { ...layout, shards } };
+  return { ...group, founder: rename(founder), layout: layout && renamedLayout(layout, rename) };
 }
 
-function renamedLayout(layout: ShardedLayout, rename: Renaming): ShardedLayout {
+function renamedLayout(layout: Layout, rename: Renaming): Layout {
+  const voters = layout.voters?.map(({ name, id }) => ({ name: rename(name), id }));
+  if (isShardedLayout(layout)) return { ...renamedShards(layout, rename), voters };
+  return {
+    ...layout,
+    voters,
+    shards: layout.shards.map(({ members }) => ({ members: members.map(rename) })),
+  };
+}
+
+function renamedShards(layout: ShardedLayout, rename: Renaming): ShardedLayout {
   const shards = layout.shards.map((shard) => ({
     ...shard,
     members: shard.members.map(rename),

@@ -1,27 +1,36 @@
-/** Keeps this member's copy of a sharded layout, and takes part in the agreement on its next version. */
+/** Keeps this member's copy of the layout, and takes part in the agreement on its next version. */
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { acceptorsOf, decideConsensus, isLayoutMajority } from '../decisions/layout-consensus.js';
-import { convergedLayout } from '../decisions/layout-convergence.js';
+import {
+  acceptorsOf,
+  decideConsensus,
+  isLayoutQuorum,
+  version6MemberIn,
+  withNewVoters,
+  withVoters,
+} from '../decisions/layout-consensus.js';
+import { convergedLayout, drainingShards, type LastingFacts } from '../decisions/layout-convergence.js';
+import { describeShard } from '../decisions/recovery.js';
 import { hasNoSlots } from '../decisions/shard-move.js';
 import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import {
   isSameShard,
+  isShardedLayout,
   shardedLayoutOf,
   shardName,
   type NamedShard,
-  type ShardedLayout,
+  type Layout,
 } from '../model/layout.js';
-import { newestLayoutIn, type Group } from '../model/report.js';
+import type { Group } from '../model/report.js';
 import { hasReached, type Schedule } from '../model/schedule.js';
 import type { AdminCallback } from '../peers/protocol.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
 
 interface PendingChange {
   /** Returns the layout itself if it has the change, and a text if the change is refused. */
-  readonly apply: (groupView: GroupView, layout: ShardedLayout) => ShardedLayout | string;
-  /** Without a majority this member commits the change alone. */
+  readonly apply: (groupView: GroupView, layout: Layout) => Layout | string;
+  /** Without a quorum this member commits the change alone. */
   readonly isForced: boolean;
   readonly deadlineMs: number;
   readonly done: AdminCallback;
@@ -42,8 +51,9 @@ export class LayoutController {
 
   /** Takes the newest committed layout of the others. Returns true if this member's own one is out of date. */
   adopt({ group, others }: GroupView): boolean {
-    const newest = newestLayoutIn(others);
-    if (newest === null || newest.version <= (group.layout?.version ?? 0)) return false;
+    const layouts = others.flatMap((report) => report.group?.layout ?? []);
+    const newest = layouts.sort((a, b) => b.version - a.version).at(0);
+    if (newest === undefined || newest.version <= (group.layout?.version ?? 0)) return false;
     this.commit(group, newest);
     return true;
   }
@@ -55,45 +65,37 @@ export class LayoutController {
     this.schedule.onEvent();
   }
 
-  reconcile(groupView: GroupView, layout: ShardedLayout): void {
+  reconcile(groupView: GroupView, layout: Layout): void {
     const { folder, pending } = this;
     const { own, all, group } = groupView;
     if (pending !== null && hasReached(this.schedule, pending.deadlineMs))
       this.finish('most machines have not confirmed the change, which may still take effect; try again');
     if (folder.pending !== null || this.adopt(groupView)) return;
-    const hasMajority = isLayoutMajority(layout, all);
-    if (!hasMajority && this.pending?.isForced === true) {
+    const hasQuorum = isLayoutQuorum(layout, all);
+    if (!hasQuorum && this.pending?.isForced === true) {
       const forced = this.requested(groupView, layout);
       if (forced !== null) return this.commit(group, forced);
     }
-    if (!hasMajority && own.layoutVote === undefined)
-      this.finish('most machines do not answer, so the layout was not changed; try again');
+    if (!hasQuorum && own.layoutVote === undefined)
+      this.finish('most machines do not answer or have new disks, so the layout was not changed; try again');
     const isCoordinator =
       own.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
-    const drained = layout.shards.filter((shard, index) =>
-      this.conditions.hasHeld(
-        shardName(shard),
-        shard.isDraining === true && hasNoSlots(groupView, groupView.shards[index]),
-        PROPAGATION_MS,
-      ),
-    );
-    const silent = layout.machines.filter((name) =>
-      this.conditions.hasHeld(name, groupView.reportOf(name) === undefined, PROPAGATION_MS),
-    );
-    const wanted = hasMajority
+    const facts = this.lastingFacts(groupView, layout);
+    const mayPropose = hasQuorum && (isShardedLayout(layout) || version6MemberIn(all) === undefined);
+    const wanted = mayPropose
       ? (this.requested(groupView, layout) ??
-        (isCoordinator ? convergedLayout(groupView, layout, { drained, silent }) : layout))
+        (isCoordinator ? automaticStep(groupView, layout, facts) : layout))
       : layout;
     const ballot = JSON.stringify(own.layoutVote?.promised ?? null);
     if (ballot !== this.ballot) this.conditions.hasHeld('stalled', false, 0);
     this.ballot = ballot;
     const isStalled = this.conditions.hasHeld(
       'stalled',
-      hasMajority && own.layoutVote !== undefined,
+      hasQuorum && own.layoutVote !== undefined,
       PEER_TIMEOUT_MS,
     );
     const step = decideConsensus({
-      self: own.name,
+      self: own,
       committed: layout,
       reports: all,
       proposal: wanted === layout ? null : wanted,
@@ -107,9 +109,22 @@ export class LayoutController {
     this.finish('this member is stopping; try again');
   }
 
-  private requested(groupView: GroupView, layout: ShardedLayout): ShardedLayout | null {
+  private lastingFacts(groupView: GroupView, layout: Layout): LastingFacts {
+    const draining = drainingShards(groupView, layout);
+    const drained = layout.shards.filter((shard, index) => {
+      const view = groupView.shards[index];
+      const isDrained = draining.includes(shard) && hasNoSlots(groupView, view);
+      return this.conditions.hasHeld(describeShard(view), isDrained, PROPAGATION_MS);
+    });
+    const silent = (isShardedLayout(layout) ? layout.machines : []).filter((name) =>
+      this.conditions.hasHeld(name, groupView.reportOf(name) === undefined, PROPAGATION_MS),
+    );
+    return { drained, silent };
+  }
+
+  private requested(groupView: GroupView, layout: Layout): Layout | null {
     const next = this.pending?.apply(groupView, layout) ?? layout;
-    if (typeof next !== 'string' && next !== layout) return next;
+    if (typeof next !== 'string' && next !== layout) return withVoters(next, groupView.all);
     this.finish(typeof next === 'string' ? next : null);
     return null;
   }
@@ -120,18 +135,37 @@ export class LayoutController {
     pending?.done(refusal);
   }
 
-  private commit(group: Group, layout: ShardedLayout): void {
-    const former = shardedLayoutOf(group)?.shards ?? [];
-    const told = former.map(describeShard);
-    const removed = former.filter((shard) => !layout.shards.some((each) => isSameShard(each, shard)));
+  private commit(group: Group, layout: Layout): void {
+    const lines = describeChanges(group.layout, layout);
     this.folder.save({ group: { ...group, layout }, layoutVote: undefined }, () => {
-      for (const shard of removed) this.log.notice(`${shardName(shard)} has been removed.`);
-      for (const line of layout.shards.map(describeShard)) if (!told.includes(line)) this.log.notice(line);
+      for (const line of lines) this.log.notice(line);
     });
   }
 }
 
-function describeShard(shard: NamedShard): string {
+/** The same object if there is none. */
+function automaticStep(groupView: GroupView, layout: Layout, facts: LastingFacts): Layout {
+  const next = convergedLayout(groupView, layout, facts);
+  return next === layout ? withNewVoters(layout, groupView.all) : withVoters(next, groupView.all);
+}
+
+function describeChanges(former: Layout | null, layout: Layout): string[] {
+  const removed = (shardedLayoutOf({ layout: former })?.shards ?? []).filter(
+    (shard) => !shardedLayoutOf({ layout })?.shards.some((each) => isSameShard(each, shard)),
+  );
+  const known = former === null ? [] : describeLayout(former);
+  return [
+    ...removed.map((shard) => `${shardName(shard)} has been removed.`),
+    ...describeLayout(layout).filter((line) => !known.includes(line)),
+  ];
+}
+
+function describeLayout(layout: Layout): string[] {
+  if (isShardedLayout(layout)) return layout.shards.map(describePlacement);
+  return [`The shards are: ${layout.shards.map(({ members }) => members.join(' ')).join('; ')}.`];
+}
+
+function describePlacement(shard: NamedShard): string {
   if (shard.isDraining === true) return `${shardName(shard)} will be removed when it has no slots.`;
   const move = shard.leaving === undefined ? '' : `, and is moving off ${shard.leaving}`;
   return `${shardName(shard)} runs on ${shard.members.toSorted().join(', ')}${move}.`;

@@ -1,8 +1,6 @@
-/** The placement of a `--cluster` member's node. The layout follows from the list of members (decisions/layout.ts). */
-import type { NodeView } from '../../client/cluster-nodes.js';
+/** The placement of a `--cluster` member's node. It fails back for an even spread, and says when slots have to move. */
 import type { ServerProcess } from '../components/server-process.js';
-import type { GroupView } from '../decisions/group-view.js';
-import { labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
+import { leavingShards, shardOf } from '../decisions/layout.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { shouldTakeBack } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -40,7 +38,6 @@ export class ListedPlacement implements NodePlacement {
       list,
       group: { layout },
     } = groupView;
-    this.keepLayout(groupView, server.view?.nodes);
     const shard = shardOf(layout, own.name);
     const isUneven = shouldTakeBack(local);
     if (server.view !== null && this.conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS))
@@ -57,26 +54,6 @@ export class ListedPlacement implements NodePlacement {
           ]
         : []),
     ];
-  }
-
-  /** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
-  private keepLayout(groupView: GroupView, nodes: readonly NodeView[] | undefined): void {
-    const { own, group, list } = groupView;
-    const { folder, log } = this.context;
-    const layouts = groupView.all.flatMap((report) => report.group?.layout ?? []);
-    let next = layouts.reduce((a, b) => (b.version > a.version ? b : a));
-    const agreed = groupView.agreementOn(list);
-    if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
-      next = nextLayout(next, list.names, zonesIn(groupView.all), labelsIn(groupView.all), (shard) =>
-        isDrained(groupView, shard, nodes),
-      );
-    }
-    if (next.version > (group.layout?.version ?? 0)) {
-      const shards = next.shards.map(({ members }) => members.join(' '));
-      folder.save({ group: { ...group, layout: next } }, () =>
-        log.notice(`The shards are: ${shards.join('; ')}.`),
-      );
-    }
   }
 
   private takeShardBack(server: ServerProcess): void {
@@ -103,13 +80,6 @@ export class ListedPlacement implements NodePlacement {
       ? []
       : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
   }
-}
-
-/** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
-function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
-  const isInShard = (name: MemberName): boolean => shard.members.includes(name);
-  const otherIds = groupView.servers.flatMap(({ name, view }) => (isInShard(name) ? [] : [view?.node?.id]));
-  return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
 }
 
 function unevenSpreadNote(name: MemberName): Note {

@@ -1,40 +1,95 @@
 /**
- * The agreement on the next version of a sharded layout: single-decree Paxos, in which a member's stored vote is also its message.
- * With "the greatest version wins", one of two concurrent changes could drop a shard that has received slots. Pure.
+ * The agreement on the next version of the layout, with `--shards` and with `--cluster`. Pure.
+ *
+ * **Problem.** Two members can propose different changes at the same time, or on two sides of a partition. If the greater version
+ * simply won, one change could drop a shard to which the other has just given slots. A member can also return with an empty disk,
+ * and then it has forgotten its votes.
+ *
+ * **Invariant.** At most one layout is committed for each version, as long as most acceptors keep their disks. Only `accept-loss`
+ * goes beyond that (forced-layout.ts).
+ *
+ * **Algorithm.** Each version is one instance of single-decree Paxos among the acceptors of the previous version. A member's stored
+ * vote is also its message, because it is part of its report.
+ *
+ * 1. A proposer promises a ballot above all that it sees, and the others copy the highest promise.
+ * 2. With a quorum of promises it accepts the layout of the highest accepted ballot, or else its own. The others copy that too.
+ * 3. Any member that sees a quorum accept one ballot commits its layout. The others adopt it from that member's report.
+ *
+ * A quorum is a majority of the acceptors that still have the directory which the layout records, or else all acceptors. So any two
+ * quorums share a member that remembers its vote. The next version records the new directory, which cannot have voted before.
  */
 import { majorityOf } from '../../failover/vote-count.js';
-import { hostsIn, type Ballot, type LayoutVote, type ShardedLayout } from '../model/layout.js';
+import {
+  hostsIn,
+  isShardedLayout,
+  nextVersion,
+  type Ballot,
+  type Layout,
+  type LayoutVote,
+} from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import { protocolOf, type Report } from '../model/report.js';
+
+/** A `--cluster` always has this many shards. The Helm chart stops all further ones together, so their members cannot be acceptors. */
+const VOTING_SHARDS = 3;
+/** A round modulo this number is the beginning of its proposer's id, so a member with a new disk repeats no ballot of its former one. */
+const ROUND_TAGS = 0x1000000;
+
+type Voter = Pick<Report, 'name' | 'id'>;
 
 export type ConsensusStep =
   | { readonly kind: 'wait' }
   /** The vote must be on disk before a report has it. */
   | { readonly kind: 'vote'; readonly vote: LayoutVote }
-  | { readonly kind: 'commit'; readonly layout: ShardedLayout };
+  | { readonly kind: 'commit'; readonly layout: Layout };
 
 export interface ConsensusFacts {
-  readonly self: MemberName;
-  readonly committed: ShardedLayout;
+  readonly self: Voter;
+  readonly committed: Layout;
   /** With this member's own. The others may be outdated. */
-  readonly reports: readonly Pick<Report, 'name' | 'layoutVote'>[];
+  readonly reports: readonly Pick<Report, 'name' | 'id' | 'layoutVote'>[];
   /** The next version, if this member wants one. */
-  readonly proposal: ShardedLayout | null;
+  readonly proposal: Layout | null;
   /** Another member's ballot has had enough time. */
   readonly mayOutbid: boolean;
 }
 
 /** The members that vote on the next version. */
-export function acceptorsOf(layout: ShardedLayout): MemberName[] {
-  return [...new Set([...layout.machines, ...hostsIn(layout)])].sort();
+export function acceptorsOf(layout: Layout): MemberName[] {
+  const names = isShardedLayout(layout)
+    ? [...layout.machines, ...hostsIn(layout)]
+    : layout.shards.slice(0, VOTING_SHARDS).flatMap(({ members }) => members);
+  return [...new Set(names)].sort();
 }
 
-export function isLayoutMajority(
-  layout: ShardedLayout,
-  members: readonly { readonly name: MemberName }[],
-): boolean {
+export function isLayoutQuorum(layout: Layout, members: readonly Voter[]): boolean {
   const acceptors = acceptorsOf(layout);
-  return members.filter(({ name }) => acceptors.includes(name)).length >= majorityOf(acceptors.length);
+  const present = members.filter(({ name }) => acceptors.includes(name));
+  const intact = present.filter(({ name, id }) => (recordedIdOf(layout, name) ?? id) === id);
+  return intact.length >= majorityOf(acceptors.length) || present.length === acceptors.length;
+}
+
+/** The layout with the directories that its acceptors report now. Its version stays. */
+export function withVoters<Kind extends Layout>(layout: Kind, reports: readonly Report[]): Kind {
+  // Such a member would store the same version without them.
+  if (version6MemberIn(reports) !== undefined) return { ...layout, voters: undefined };
+  const voters = acceptorsOf(layout).flatMap((name) => {
+    const id = reports.find((report) => report.name === name)?.id ?? recordedIdOf(layout, name);
+    return id === undefined ? [] : { name, id };
+  });
+  return { ...layout, voters };
+}
+
+/** The next version if a directory has changed, and otherwise the same object. The first record needs all acceptors. */
+export function withNewVoters(layout: Layout, reports: readonly Report[]): Layout {
+  const { voters } = withVoters(layout, reports);
+  const isComplete = layout.voters !== undefined || voters?.length === acceptorsOf(layout).length;
+  return isComplete ? nextVersion(layout, { voters }) : layout;
+}
+
+/** Such a member does not know the voters of a layout. With `--cluster` it neither votes nor reads the votes of others. */
+export function version6MemberIn(reports: readonly Report[]): MemberName | undefined {
+  return reports.find((report) => protocolOf(report) === 6)?.name;
 }
 
 export function decideConsensus({
@@ -45,10 +100,10 @@ export function decideConsensus({
   mayOutbid,
 }: ConsensusFacts): ConsensusStep {
   const version = committed.version + 1;
-  const votes = reports.flatMap(({ name, layoutVote }) =>
-    layoutVote?.version === version ? { name, ...layoutVote } : [],
+  const votes = reports.flatMap(({ name, id, layoutVote }) =>
+    layoutVote?.version === version ? { name, id, ...layoutVote } : [],
   );
-  const own = votes.find(({ name }) => name === self);
+  const own = votes.find(({ name }) => name === self.name);
   const vote = (promised: Ballot, accepted = own?.accepted): ConsensusStep => ({
     kind: 'vote',
     vote: { version, promised, accepted },
@@ -57,7 +112,7 @@ export function decideConsensus({
     .flatMap(({ accepted }) => accepted ?? [])
     .sort((a, b) => compare(b.ballot, a.ballot));
   const chosen = acceptances.find(({ ballot }) =>
-    isLayoutMajority(
+    isLayoutQuorum(
       committed,
       votes.filter(({ accepted }) => isSame(accepted?.ballot, ballot)),
     ),
@@ -68,7 +123,7 @@ export function decideConsensus({
     .map(({ promised }) => promised)
     .sort(compare)
     .at(-1);
-  if (highest === undefined) return proposal === null ? { kind: 'wait' } : vote({ round: 1, proposer: self });
+  if (highest === undefined) return proposal === null ? { kind: 'wait' } : vote(ballotAfter(0, self));
   const latest = acceptances.at(0);
   const hasAccepted = isSame(own?.accepted?.ballot, highest);
   if (!hasAccepted && isSame(latest?.ballot, highest)) return vote(highest, latest);
@@ -77,12 +132,27 @@ export function decideConsensus({
   // An accepted layout may have been chosen, so it replaces this member's proposal.
   const layout = latest?.layout ?? proposal;
   if (layout === null) return { kind: 'wait' };
-  if (highest.proposer !== self)
-    return mayOutbid ? vote({ round: highest.round + 1, proposer: self }) : { kind: 'wait' };
+  if (highest.proposer !== self.name || highest.round % ROUND_TAGS !== tagOf(self))
+    return mayOutbid ? vote(ballotAfter(highest.round, self)) : { kind: 'wait' };
   const promises = votes.filter(({ promised }) => isSame(promised, highest));
-  return !hasAccepted && isLayoutMajority(committed, promises)
+  return !hasAccepted && isLayoutQuorum(committed, promises)
     ? vote(highest, { ballot: highest, layout })
     : { kind: 'wait' };
+}
+
+function recordedIdOf({ voters }: Layout, name: MemberName): string | undefined {
+  return voters?.find((voter) => voter.name === name)?.id;
+}
+
+function ballotAfter(round: number, proposer: Voter): Ballot {
+  return {
+    round: (Math.floor(round / ROUND_TAGS) + 1) * ROUND_TAGS + tagOf(proposer),
+    proposer: proposer.name,
+  };
+}
+
+function tagOf({ id }: Voter): number {
+  return Number.parseInt(id.slice(0, 6), 16);
 }
 
 function compare(a: Ballot, b: Ballot): number {

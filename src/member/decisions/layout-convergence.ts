@@ -1,9 +1,17 @@
-/** The steps by which the members approach the goal of a sharded layout, and replace machines. None gives up a copy without evidence. Pure. */
-import { nextVersion, type NamedShard, type ShardedLayout } from '../model/layout.js';
+/** The steps by which the members approach the goal of the layout, and replace machines. None gives up a copy without evidence. Pure. */
+import {
+  isShardedLayout,
+  nextVersion,
+  type Layout,
+  type NamedShard,
+  type Shard,
+  type ShardedLayout,
+} from '../model/layout.js';
 import { SHARD_SIZE, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
+import { labelsIn, leavingShards, nextLayout, zonesIn } from './layout.js';
 import { decidePlacement, recordedMemory } from './layout-requests.js';
 import { ShardMove } from './shard-move.js';
 
@@ -13,17 +21,34 @@ const NO_OWNER = '0';
 /** Conditions that have lasted longer than a report can be outdated. */
 export interface LastingFacts {
   /** The shards to remove. */
-  readonly drained: readonly NamedShard[];
+  readonly drained: readonly Shard[];
   /** The machines that do not answer. */
   readonly silent: readonly MemberName[];
 }
 
+/** The shards that are removed when they have no slots. */
+export function drainingShards(groupView: GroupView, layout: Layout): readonly Shard[] {
+  if (isShardedLayout(layout)) return layout.shards.filter(({ isDraining }) => isDraining);
+  const names = agreedNamesIn(groupView);
+  return names === null ? [] : leavingShards(layout, names);
+}
+
 /** The step that the members take without an operator. It is the same object if there is none. */
-export function convergedLayout(
-  groupView: GroupView,
-  layout: ShardedLayout,
-  facts: LastingFacts,
-): ShardedLayout {
+export function convergedLayout(groupView: GroupView, layout: Layout, facts: LastingFacts): Layout {
+  if (isShardedLayout(layout)) return convergedShards(groupView, layout, facts);
+  const [names, { all }] = [agreedNamesIn(groupView), groupView];
+  return names === null
+    ? layout
+    : nextLayout(layout, names, zonesIn(all), labelsIn(all), (shard) => facts.drained.includes(shard));
+}
+
+/** The list that all of its members run with; null if there is none. It may lack this member. */
+function agreedNamesIn(groupView: GroupView): readonly MemberName[] | null {
+  const { list } = groupView.successors?.[0] ?? groupView;
+  return groupView.agreementOn(list) === null ? null : list.names;
+}
+
+function convergedShards(groupView: GroupView, layout: ShardedLayout, facts: LastingFacts): ShardedLayout {
   const machines = agreedMachines(groupView, layout) ?? machinesOfNewMember(groupView, layout, facts.silent);
   const next = machines && decidePlacement(groupView, layout, { machines });
   if (next !== null && typeof next !== 'string' && next !== layout) {
@@ -55,7 +80,7 @@ export function convergedLayout(
       ? NO_OWNER
       : id;
   });
-  // After a lost disk a bare majority can have an outdated layout, so bookkeeping alone waits for all machines.
+  // A silent machine may still list a drained one, so this bookkeeping waits for all machines.
   if (!acceptorsOf(layout).every((name) => groupView.reportOf(name) !== undefined))
     return nextVersion(layout, { shards, firstOwners });
   const isListed = (name: MemberName): boolean => groupView.all.some(({ list }) => list.names.includes(name));
@@ -74,12 +99,10 @@ export function machinesReplacedBy(
 
 /** Null unless all members of a list agree that a machine has left. */
 function agreedMachines(groupView: GroupView, layout: ShardedLayout): MemberName[] | null {
-  // The proposer may be the machine that the others have unlisted.
-  const { list } = groupView.successors?.[0] ?? groupView;
-  if (layout.machines.every((name) => list.names.includes(name)) || groupView.agreementOn(list) === null)
-    return null;
-  const undrained = list.names.filter((name) => layout.drained?.includes(name) !== true);
-  return undrained.length < SHARD_SIZE ? [...list.names] : undrained;
+  const names = agreedNamesIn(groupView);
+  if (names === null || layout.machines.every((name) => names.includes(name))) return null;
+  const undrained = names.filter((name) => layout.drained?.includes(name) !== true);
+  return undrained.length < SHARD_SIZE ? [...names] : undrained;
 }
 
 /** The others need a restart to get the new list, and that is safe only after the replacement. So the list of the new member suffices. */

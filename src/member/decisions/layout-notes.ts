@@ -1,19 +1,43 @@
-/** What a member with `--shards` waits for, and the states of its layout that only an operator ends. Pure. */
-import { hostsOf, memoryDivisorOf, shardCountOf, shardName, type ShardedLayout } from '../model/layout.js';
+/** What a member of a cluster waits for, and the states of its layout that only an operator ends. Pure. */
+import {
+  hostsOf,
+  isShardedLayout,
+  type Layout,
+  memoryDivisorOf,
+  shardCountOf,
+  shardName,
+  type ShardedLayout,
+} from '../model/layout.js';
 import { counted } from '../../base/text/format.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import { blockedMoveOf } from './capacity.js';
 import { abandonedMachines } from './forced-layout.js';
 import type { GroupView } from './group-view.js';
-import { acceptorsOf } from './layout-consensus.js';
-import { machinesReplacedBy } from './layout-convergence.js';
+import { acceptorsOf, version6MemberIn } from './layout-consensus.js';
+import { convergedLayout, machinesReplacedBy } from './layout-convergence.js';
+import { hasNoSlots } from './shard-move.js';
 import { mostCurrentServer } from './shard-view.js';
 
-export function layoutNotes(groupView: GroupView, layout: ShardedLayout): Note[] {
+export function layoutNotes(groupView: GroupView, layout: Layout): Note[] {
   const abandoned = abandonedMachines(groupView, layout);
   if (abandoned.length > 0) return abandonmentNotes(groupView, abandoned);
-  return [...capacityNotes(groupView), ...goalNotes(groupView, layout)];
+  return isShardedLayout(layout)
+    ? [...capacityNotes(groupView), ...goalNotes(groupView, layout)]
+    : upgradeNotes(groupView, layout);
+}
+
+function upgradeNotes(groupView: GroupView, layout: Layout): Note[] {
+  const outdated = version6MemberIn(groupView.all);
+  if (outdated === undefined) return [];
+  const drained = layout.shards.filter((_, index) => hasNoSlots(groupView, groupView.shards[index]));
+  return convergedLayout(groupView, layout, { drained, silent: [] }) === layout
+    ? []
+    : [
+        waiting(
+          `The shards do not follow the new list before all members are upgraded, and ${outdated} runs Vedette 0.6.`,
+        ),
+      ];
 }
 
 /**

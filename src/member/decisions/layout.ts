@@ -1,7 +1,8 @@
-/** Divides the members of a cluster into shards, and changes that division with the list. Pure. */
+/** Divides the members of a `--cluster` into shards, and proposes a new division when the list changes. Pure. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import { nextVersion, type Layout, type Shard } from '../model/layout.js';
 import { addressOf, SHARD_SIZE, type MemberName } from '../model/member-list.js';
-import type { Layout, Report, Shard } from '../model/report.js';
+import type { Report } from '../model/report.js';
 
 /** Members that can fail together have the same zone. Without `--zone` that is their machine. */
 export type ZoneOf = (name: MemberName) => string;
@@ -59,8 +60,7 @@ export function nextLayout(
     leaving.includes(shard) ? shard : withSuccessors(shard, names, free, zoneOf, labelOf),
   );
   const shards = withNewShards(filled, free, zoneOf, labelOf);
-  if (JSON.stringify(shards) === JSON.stringify(layout.shards)) return layout;
-  return { ...layout, version: layout.version + 1, shards };
+  return nextVersion(layout, { shards });
 }
 
 /** Takes the successors out of `free`. */

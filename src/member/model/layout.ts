@@ -9,12 +9,14 @@ export interface Shard {
   readonly members: readonly MemberName[];
 }
 
-/** The shards of a cluster. The greatest version wins. */
+/** The shards of a cluster. The members agree on each version (decisions/layout-consensus.ts). */
 export interface Layout {
   readonly version: number;
   readonly shards: readonly Shard[];
   /** The ids of the members, or with `--shards` of the servers, that take the slots at the formation, in the order of the slots. */
   readonly firstOwners: readonly string[];
+  /** The data directory with which each acceptor votes on the next version. Absent until no member of protocol version 6 runs. */
+  readonly voters?: readonly { readonly name: MemberName; readonly id: string }[];
 }
 
 export interface ShardId {
@@ -35,7 +37,7 @@ export interface NamedShard extends Shard, ShardId {
   readonly memoryDivisor: number;
 }
 
-/** The layout of `--shards`, and the only statement of what the group is to become. A majority of the machines has agreed to each version. */
+/** The layout of `--shards`, and the only statement of what the group is to become. */
 export interface ShardedLayout extends Layout {
   /** In the order of their numbers. */
   readonly shards: readonly NamedShard[];
@@ -68,13 +70,17 @@ export interface Ballot {
 export interface LayoutVote {
   readonly version: number;
   readonly promised: Ballot;
-  readonly accepted?: { readonly ballot: Ballot; readonly layout: ShardedLayout };
+  readonly accepted?: { readonly ballot: Ballot; readonly layout: Layout };
 }
 
 /** Null unless the group runs with `--shards`. */
 export function shardedLayoutOf(group: { readonly layout: Layout | null } | null): ShardedLayout | null {
   const layout = group?.layout ?? null;
-  return layout !== null && 'machines' in layout ? (layout as ShardedLayout) : null;
+  return layout !== null && isShardedLayout(layout) ? layout : null;
+}
+
+export function isShardedLayout(layout: Layout): layout is ShardedLayout {
+  return 'machines' in layout;
 }
 
 export function shardName({ number }: Pick<ShardId, 'number'>): string {
@@ -114,7 +120,7 @@ export function shardCountOf({ shards }: ShardedLayout): number {
 }
 
 /** The layout itself if nothing changes. */
-export function nextVersion(layout: ShardedLayout, change: Partial<ShardedLayout>): ShardedLayout {
+export function nextVersion<Kind extends Layout>(layout: Kind, change: Partial<Kind>): Kind {
   const next = { ...layout, ...change };
   return JSON.stringify(next) === JSON.stringify(layout) ? layout : { ...next, version: layout.version + 1 };
 }
@@ -131,9 +137,14 @@ const shardNumber = v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARDS));
 export const shardIdFields = { number: shardNumber, since: count };
 export const shardIdShape: Shape<ShardId> = v.object(shardIdFields);
 
-const shardedLayoutShape: Shape<ShardedLayout> = v.object({
+const layoutFields = {
   version: count,
   firstOwners: v.array(hex),
+  voters: v.optional(v.array(v.object({ name: memberName, id: hex }))),
+};
+
+const shardedLayoutShape: Shape<ShardedLayout> = v.object({
+  ...layoutFields,
   shards: v.pipe(
     v.array(
       v.object({
@@ -157,9 +168,8 @@ const shardedLayoutShape: Shape<ShardedLayout> = v.object({
 export const layoutShape: Shape<Layout> = v.union([
   shardedLayoutShape,
   v.object({
-    version: count,
+    ...layoutFields,
     shards: v.array(v.object({ members: names })),
-    firstOwners: v.array(hex),
     // A corrupt layout of `--shards` must not pass for one of `--cluster`.
     machines: v.optional(v.never()),
   }),
@@ -175,5 +185,5 @@ const ballotShape = v.object({ round: count, proposer: memberName });
 export const layoutVoteShape: Shape<LayoutVote> = v.object({
   version: count,
   promised: ballotShape,
-  accepted: v.optional(v.object({ ballot: ballotShape, layout: shardedLayoutShape })),
+  accepted: v.optional(v.object({ ballot: ballotShape, layout: layoutShape })),
 });

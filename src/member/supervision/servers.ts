@@ -3,8 +3,9 @@ import type { Proxy } from '../../proxy/proxy.js';
 import { formatAddress } from '../../client/address.js';
 import { membersIn } from '../access/secret-controller.js';
 import { startGroupProxy, tellSlowServers } from '../components/proxy.js';
-import type { LayoutController } from '../controllers/layout-controller.js';
+import { LayoutController } from '../controllers/layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
+import { layoutNotes } from '../decisions/layout-notes.js';
 import { LocalView } from '../decisions/local-view.js';
 import type { Keyring } from '../model/keyring.js';
 import { proxyPortOf, serverAddress } from '../model/member-list.js';
@@ -21,7 +22,7 @@ export interface ServersContext extends Omit<SupervisorContext, 'proxy' | 'usedC
   readonly repair: Repair;
 }
 
-export type ServersReport = Pick<Report, 'servers' | 'sentinel' | 'onlyJob' | 'layoutVote'>;
+export type ServersReport = Pick<Report, 'servers' | 'sentinel' | 'onlyJob'>;
 
 export abstract class Servers {
   /** From the member's admission until its parts have ended. */
@@ -33,10 +34,13 @@ export abstract class Servers {
   appliedKeyring: Keyring | null = null;
   /** The supervisor of a member without `--shards`. */
   abstract readonly single: Supervisor | null;
-  abstract readonly layouts: LayoutController | null;
+  /** Null outside a cluster. */
+  readonly layouts: LayoutController | null;
   protected readonly shared: SupervisorContext;
 
   constructor(protected readonly context: ServersContext) {
+    const { settings, folder, log, schedule } = context;
+    this.layouts = settings.list.isCluster ? new LayoutController(folder, log, schedule) : null;
     this.shared = {
       ...context,
       proxy: () => this.proxy,
@@ -107,12 +111,14 @@ export abstract class Servers {
 
   /** @throws the system's error */
   reconcile(groupView: GroupView): readonly Note[] {
+    const { layout } = groupView.group;
+    if (layout !== null) this.layouts?.reconcile(groupView, layout);
     const { isReady, notes } = this.supervise(groupView);
     if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false)) this.noteLogins(groupView);
     if (isReady !== this.isReady)
       this.context.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;
-    return notes;
+    return layout === null ? notes : [...notes, ...layoutNotes(groupView, layout)];
   }
 
   /** The proxy ends after the servers, so that its commands in flight reach the next masters. */

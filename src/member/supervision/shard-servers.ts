@@ -3,10 +3,9 @@ import { isSystemError } from '../../base/platform/system-errors.js';
 import { invariant } from '../../failover/durable/invariant.js';
 import { clusterSeeds } from '../components/proxy.js';
 import { keyCountIn } from '../components/views.js';
-import { LayoutController } from '../controllers/layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { LocalView } from '../decisions/local-view.js';
-import { layoutNotes, replacementNote } from '../decisions/layout-notes.js';
+import { replacementNote } from '../decisions/layout-notes.js';
 import { mayDeleteFiles } from '../decisions/removal.js';
 import { ShardDirectories } from '../directory/shard-directories.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -31,7 +30,6 @@ import { Turn } from './turn.js';
 
 export class ShardServers extends Servers {
   readonly single = null;
-  readonly layouts = new LayoutController(this.context.folder, this.context.log, this.context.schedule);
 
   /** One for each shard in the member's state, by its number. */
   private readonly servers = new Map<number, ShardServer>();
@@ -61,7 +59,7 @@ export class ShardServers extends Servers {
 
   describe(isRunning: boolean): ServersReport {
     const servers = [...this.servers.values()].map((server) => server.describe(isRunning));
-    return { servers, sentinel: null, layoutVote: this.context.folder.state.layoutVote };
+    return { servers, sentinel: null };
   }
 
   override begin(group: Group): void {
@@ -86,7 +84,6 @@ export class ShardServers extends Servers {
       this.proxy?.useCluster(clusterSeeds(groupView.list, groupView.group));
     this.seededVersion = layout.version;
     repair.check.reconcile(false);
-    this.layouts.reconcile(groupView, layout);
     this.openServers();
     const isSettled = this.conditions.hasHeld('healthy', groupView.health === 'healthy', SETTLED_GROUP_MS);
     const problems = this.notesOf(() => {
@@ -116,12 +113,7 @@ export class ShardServers extends Servers {
     const replacement = this.isReady ? null : replacementNote(groupView, layout);
     return {
       isReady: replacement === null && this.judgeReadiness(groupView, servers),
-      notes: [
-        ...problems,
-        ...notes,
-        ...(replacement === null ? [] : [replacement]),
-        ...layoutNotes(groupView, layout),
-      ],
+      notes: [...problems, ...notes, ...(replacement === null ? [] : [replacement])],
     };
   }
 

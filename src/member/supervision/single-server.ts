@@ -12,7 +12,6 @@ import { Supervisor } from './supervisor.js';
 
 export class SingleServer extends Servers {
   readonly single = new Supervisor(this.shared, this.context.repair);
-  readonly layouts = null;
 
   get supervisors(): readonly Supervisor[] {
     return [this.single];

@@ -79,6 +79,25 @@ test('a minority of the machines changes no layout, and a bad request is refused
   expect(directoriesAt(world, 'a')).toEqual(['shard-1', 'shard-2', 'shard-3']);
 });
 
+test('a member with a new disk makes no majority before a layout has recorded that disk', () => {
+  const world = formed({ ...TWO_SHARDS, shardCount: 1 });
+  const heal = world.virtualWorld.network.partition(['b'], ['a', 'c']);
+  expect(changeLayout(world, 'a', 2)).toBeNull();
+  world.kill('c');
+  world.loseDisk('a');
+  heal();
+  world.start('a');
+  world.until(() => world.machine('a').member!.report.servers.length > 0, LIMIT_MS);
+  world.advance(3000);
+  expect(changeLayout(world, 'b', 3)).toContain('new disks');
+
+  world.start('c');
+  untilConverged(world, TWO_SHARDS.members);
+  expect(layoutAt(world, 'b').shards).toHaveLength(2);
+  world.kill('c');
+  expect(changeLayout(world, 'b', 1)).toBeNull();
+});
+
 test('all shards move to other machines, and each keeps three copies meanwhile', () => {
   const world = formed(WITH_FILE);
   const all = [...members, 'd', 'e', 'f'];

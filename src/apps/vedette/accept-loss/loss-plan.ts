@@ -13,13 +13,13 @@ import {
   undecidedShards,
 } from '../../../member/decisions/recovery.js';
 import type { ShardView } from '../../../member/decisions/shard-view.js';
-import { shardedLayoutOf, shardName, type ShardId } from '../../../member/model/layout.js';
+import { shardName, type ShardId } from '../../../member/model/layout.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import { sentenceOf } from '../../../member/model/report.js';
 import { counted } from '../../../base/text/format.js';
 
 export interface LossPlan {
-  /** The version of the layout that outranks those on the lost disks; null without `--shards`, or if the layout cannot change. */
+  /** The version of the layout that outranks those on the lost disks; null outside a cluster, or if the layout cannot change. */
   readonly forcedVersion: number | null;
   /** The machines that this layout gives up without a majority. */
   readonly abandoned: readonly MemberName[];
@@ -35,7 +35,7 @@ export interface LossPlan {
 
 export function planLoss(groupView: GroupView): LossPlan {
   const { own, group, contacts } = groupView;
-  const layout = shardedLayoutOf(group);
+  const { layout } = group;
   const forced = layout && forcedLayout(groupView, layout);
   if (layout === null || forced === null)
     return { forcedVersion: null, abandoned: [], ...planShards(groupView) };
