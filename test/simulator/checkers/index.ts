@@ -32,6 +32,7 @@ import { checkMigratedKeys } from './migrated-keys.js';
 import { checkMovedKeys } from './moved-keys.js';
 import { checkNameOutage } from './name-outage.js';
 import { checkNamedMaster } from './named-master.js';
+import { checkLayoutHistory } from './layout-history.js';
 import { checkLayoutMajority } from './layout-majority.js';
 import { checkOneGroup } from './one-group.js';
 import { checkOneLeaderAtATime } from './one-leader-at-a-time.js';
@@ -128,6 +129,7 @@ export function installCheckers(scene: Scene): void {
   checkEndedLease(scene);
   checkOneGroup(scene);
   checkLayoutMajority(scene);
+  checkLayoutHistory(scene);
   checkDeclaredVotes(scene);
   checkNamedMaster(scene);
   checkLastingChanges(scene);

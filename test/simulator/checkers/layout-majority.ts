@@ -1,9 +1,9 @@
 /**
- * A sharded layout is replaced only with the stored votes of a majority of its machines. The exception is an `accept-loss` that has
+ * A layout is replaced only with the stored votes of a majority of its machines. The exception is an `accept-loss` that has
  * told the operator so. A machine that has lost its state may have voted.
  */
 import { acceptorsOf } from '../../../src/member/decisions/layout-consensus.js';
-import { shardedLayoutOf, type ShardedLayout } from '../../../src/member/model/layout.js';
+import type { Layout } from '../../../src/member/model/layout.js';
 import { shortName } from '../../../src/member/model/member-list.js';
 import { majorityOf } from '../../../src/failover/vote-count.js';
 import type { Command } from '../commands/command-line.js';
@@ -15,11 +15,11 @@ export function checkLayoutMajority(scene: Scene): void {
   if (world === undefined) return;
   const commands: Command[] = [];
   /** The newest layout so far, with the id of each machine's directory at that time. */
-  let known: { readonly layout: ShardedLayout; readonly ids: ReadonlyMap<string, string> } | null = null;
+  let known: { readonly layout: Layout; readonly ids: ReadonlyMap<string, string> } | null = null;
   const check = (): void => {
     const states = storedStates(world);
     const newest = [...states.values()]
-      .flatMap(({ group }) => shardedLayoutOf(group) ?? [])
+      .flatMap(({ group }) => group?.layout ?? [])
       .sort((a, b) => b.version - a.version)
       .at(0);
     if (newest === undefined || newest.version <= (known?.layout.version ?? 0)) return;

@@ -12,7 +12,14 @@ import { withFaults } from './families/family.js';
 import { withCarelessOperator } from './families/index.js';
 import { drawEnding } from './families/sequences.js';
 import type { PlannedMembers, PlannedSite, ServedPlan } from './plan.js';
-import { machinesOf, MAX_MACHINES, PROXY, SHARD_SIZE } from './server-names.js';
+import {
+  machineName,
+  machinesOf,
+  MAX_CLUSTER_MACHINES,
+  MAX_MACHINES,
+  PROXY,
+  SHARD_SIZE,
+} from './server-names.js';
 
 const MIB = 1024 * 1024;
 const MAX_SHARDS = 4;
@@ -30,7 +37,7 @@ type Moment = readonly Event[];
 /** @param families as for `--operator` */
 export function drawOperatorPlan(seed: string, families?: readonly string[]): ServedPlan {
   const random = new SeededRandom(`operator/${seed}/plan`);
-  const drawn = drawServedPlan(`operator-${seed}`, drawTopology(random));
+  const drawn = drawServedPlan(`operator-${seed}`, drawOtherTopology(seed) ?? drawTopology(random));
   const episodes = new Episodes(random, drawn.topology);
   let atMs = 0;
   const faults = episodes.draw().flatMap((moment) => {
@@ -52,6 +59,22 @@ export function drawOperatorPlan(seed: string, families?: readonly string[]): Se
     trials: random.chance(0.15) ? [{ kind: 'procedure', name: 'replacement', atMs: 0, forMs: 0 }] : [],
   };
   return withCarelessOperator(withFaults(plan, otherFaults), families);
+}
+
+/** A `--cluster`, which costs much time, or a group with a witness. Null for most seeds. */
+function drawOtherTopology(seed: string): Partial<PlannedMembers> | null {
+  const random = new SeededRandom(`operator/${seed}/topology`);
+  if (!random.chance(0.2)) return null;
+  const shape = oneOf(random, ['cluster', 'witness', 'witness'] as const);
+  const isCluster = shape === 'cluster';
+  const site: PlannedSite = {
+    zoneCount: oneOf(random, [0, 3]),
+    hasMembersFile: isCluster && random.chance(0.7),
+    memoryBytes: Array.from({ length: isCluster ? MAX_CLUSTER_MACHINES : MAX_MACHINES }, () => 256 * MIB),
+    dataBytes: 0,
+    collectionBytes: 0,
+  };
+  return { shape, site, acceptsLoss: true };
 }
 
 function drawTopology(random: SeededRandom): Partial<PlannedMembers> {
@@ -86,10 +109,10 @@ class Episodes {
 
   constructor(
     private readonly random: SeededRandom,
-    { shardCount }: PlannedMembers,
+    private readonly topology: PlannedMembers,
   ) {
     this.shard = between(random, 1, MAX_SHARDS);
-    this.hasShards = shardCount !== undefined;
+    this.hasShards = topology.shardCount !== undefined;
   }
 
   draw(): Moment[] {
@@ -129,8 +152,39 @@ class Episodes {
       [grow, { step: 'rebalance', onto }],
       [{ step: 'rebalance', onto }, shrink],
     ];
-    const steps = oneOf(random, this.hasShards ? [...ofAnyGroup, ...ofShards] : ofAnyGroup);
+    const own = this.hasShards ? ofShards : this.otherProcedures(replaceDisk);
+    const steps = oneOf(random, [...ofAnyGroup, ...own]);
     return (random.chance(0.15) ? shuffled(random, steps) : steps).flatMap((step) => this.carelessly(step));
+  }
+
+  private otherProcedures(replaceDisk: OperatorStep): OperatorStep[][] {
+    const { random, topology } = this;
+    if (topology.shape === 'witness') {
+      const change = (witness: ListChange['witness']): OperatorStep => this.listChange({ witness });
+      return [
+        [change('new')],
+        [change('promoted')],
+        [change('promoted'), change('demoted')],
+        [change('new'), replaceDisk],
+      ];
+    }
+    if (topology.shape !== 'cluster') return [];
+    const grow = this.listChange({ adds: SHARD_SIZE });
+    const from = oneOf(random, ['start', 'end'] as const);
+    const shrink = this.listChange({ removes: { count: SHARD_SIZE, from } });
+    const rebalance: OperatorStep = { step: 'rebalance' };
+    const drain: OperatorStep = {
+      step: 'rebalance',
+      onto: { count: 9, from: from === 'start' ? 'end' : 'start' },
+    };
+    const firstDisk: OperatorStep = { step: 'replace-disk', target: machineName(1) };
+    return [
+      [grow, rebalance],
+      [grow, shrink],
+      [grow, rebalance, drain, shrink],
+      [grow, rebalance, shrink, firstDisk],
+      [grow, rebalance, shrink, replaceDisk, rebalance],
+    ];
   }
 
   /** One, two or all machines of a shard fail, perhaps while a replica lags. */
@@ -191,7 +245,7 @@ class Episodes {
     };
   }
 
-  private listChange(change: Pick<ListChange, 'adds' | 'removes'>): OperatorStep {
+  private listChange(change: Pick<ListChange, 'adds' | 'removes' | 'witness'>): OperatorStep {
     const { random } = this;
     const rollout = oneOf(random, ['rolling', 'rolling', 'at once', 'at once', 'partial'] as const);
     return { step: 'change-list', ...change, rollout, stopsEarly: random.chance(0.3) };

@@ -30,9 +30,14 @@ const MACHINE_COUNTS = {
   cluster: 9,
 } as const;
 export const SHARD_SIZE = 3;
-/** The careless operator lists at most so many members, and has so many machines in all. */
-export const MAX_LIST_LENGTH = 7;
+/** The careless operator has so many machines in all. A `--cluster` has more. */
 export const MAX_MACHINES = 12;
+export const MAX_CLUSTER_MACHINES = 16;
+
+/** The shortest and the longest list of the careless operator, with the witness. */
+export function listLengthsOf({ shape }: Pick<PlannedMembers, 'shape'>): [min: number, max: number] {
+  return shape === 'cluster' ? [9, 13] : [SHARD_SIZE, 7];
+}
 
 export function machineName(number: number): string {
   return `node-${number}`;

@@ -1,7 +1,8 @@
 /** The operator's list of members and password, and the command line that follows from them. */
+import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
 import { knobLines } from '../plan/knobs.js';
 import { eventLines, integrityLines, type PlannedSite, type ServedPlan } from '../plan/plan.js';
-import { machineName, machinesOf, MAX_MACHINES, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
+import { machineName, machinesOf, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from './served-world.js';
 
 export class MemberRoster {
@@ -33,6 +34,11 @@ export class MemberRoster {
     return [...this.members, ...this.witnesses];
   }
 
+  /** The port of a member's proxy. */
+  get proxyPort(): number {
+    return addressOf(parseMemberName(this.members[0]), this.isCluster ? 'proxy' : 'clients').port;
+  }
+
   get password(): string {
     return this.world.parts.clientPassword ?? PASSWORD;
   }
@@ -43,7 +49,7 @@ export class MemberRoster {
 
   /** How many more machines the careless operator has. */
   get spareCount(): number {
-    return MAX_MACHINES - this.machineCount;
+    return this.memoryBytes.size - this.machineCount;
   }
 
   /** Gives one machine, or else all, the memory of `node-1` at least. Returns whether any had less. */
@@ -63,7 +69,7 @@ export class MemberRoster {
     );
   }
 
-  /** The members of a cluster make shards in the order of the list, and those of a shard are in different zones. */
+  /** Without a careless operator the members of a cluster make shards in the order of the list, and those of a shard are in different zones. */
   optionsOf(host: string): ServedOptions {
     const { members, witnesses, isCluster } = this;
     const { topology, clocks } = this.plan;
@@ -73,7 +79,7 @@ export class MemberRoster {
       witnesses,
       isCluster,
       shardCount: topology.shardCount,
-      ...(isCluster
+      ...(isCluster && topology.site === undefined
         ? { zone: `zone-${index % SHARD_SIZE}`, shardLabel: `shard-${Math.floor(index / SHARD_SIZE)}` }
         : {}),
       ...(topology.site && this.siteOptionsOf(host, topology.site)),

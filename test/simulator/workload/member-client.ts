@@ -16,6 +16,7 @@ export class MemberClient extends WorkloadClient {
     process: VirtualProcess,
     private readonly hosts: () => readonly string[],
     tags?: readonly string[],
+    private readonly port = CLIENT_PORT,
   ) {
     super(scene, process, {
       drawTag: tags && (() => oneOf(process.random, tags)),
@@ -39,7 +40,7 @@ export class MemberClient extends WorkloadClient {
         this.process.random,
         this.hosts().filter((host) => host !== this.host),
       );
-      this.connection = this.connectTo({ host: this.scene.world.address(this.host), port: CLIENT_PORT });
+      this.connection = this.connectTo({ host: this.scene.world.address(this.host), port: this.port });
     }
     const { connection } = this;
     return { server: this.host, ask: (args, callback) => connection.ask(args, callback) };

@@ -4,7 +4,9 @@
  */
 import { BACKUP_LOCATION } from '../../commands/command-line.js';
 import { describeFault, type Fault } from '../../faults/fault.js';
-import { MAX_LIST_LENGTH, SHARD_SIZE } from '../../plan/server-names.js';
+import type { ServedPlan } from '../../plan/plan.js';
+import { listLengthsOf } from '../../plan/server-names.js';
+import type { MemberRoster } from '../member-roster.js';
 import type { OperatorContext } from './context.js';
 import { parseServerRole, type ListChange, type OperatorStep, type Selection } from './steps.js';
 
@@ -12,6 +14,8 @@ import { parseServerRole, type ListChange, type OperatorStep, type Selection } f
 const STEP_TIMEOUT_MS = 10_000;
 /** The same for the steps that are still running when the plan ends. Their commands are then interrupted. */
 const FINAL_TIMEOUT_MS = 1500;
+
+type MemberLists = Pick<MemberRoster, 'members' | 'witnesses'>;
 
 export class CarelessOperator {
   private lastCommand: readonly string[] | null = null;
@@ -51,7 +55,7 @@ export class CarelessOperator {
     if (!('target' in fault)) return fault;
     const role = parseServerRole(fault.target);
     if (role === null) return fault;
-    const { shard, hosts } = group.rankedHostsOf(role.shard, roster.members);
+    const { shard, hosts } = group.rankedHostsOf(role.shard, roster.hosts);
     return { ...fault, target: hosts[role.rank % hosts.length], ...('part' in fault && { shard }) };
   }
 
@@ -101,34 +105,63 @@ export class CarelessOperator {
     }
   }
 
-  private async changeList({ removes, adds = 0, rollout, stopsEarly }: ListChange): Promise<void> {
+  private async changeList(change: ListChange): Promise<void> {
+    const { rollout, stopsEarly } = change;
     const { scene, roster, machines } = this.context;
-    const { members } = roster;
-    const removed =
-      removes === 'down'
-        ? members.filter((host) => machines.isDown(host))
-        : removes
-          ? select(members, removes)
-          : [];
-    const kept = members.filter((host) => !removed.includes(host));
-    const wantedCount = adds === 'as many' ? removed.length : adds;
-    const addedCount = Math.min(
-      Math.max(wantedCount, SHARD_SIZE - kept.length),
-      MAX_LIST_LENGTH - kept.length,
+    const former = roster.hosts;
+    const next =
+      change.witness === undefined ? this.resizedList(change) : this.listWithWitness(change.witness);
+    if (next === null) return;
+    Object.assign(roster, next);
+    scene.emit(
+      'noted',
+      `the list becomes ${[roster.members.join(), ...roster.witnesses].join(' and the witness ')}`,
     );
-    // Machines that share no member with the group would form another one.
-    if (kept.length === 0 || addedCount > roster.spareCount) return;
-    roster.members = [...kept, ...roster.newMachines(addedCount)];
-    scene.emit('noted', `the list becomes ${roster.members.join()}`);
+    const removed = former.filter((host) => !roster.hosts.includes(host));
     if (stopsEarly === true) await Promise.all(removed.map((host) => machines.stop(host)));
     const added = machines.startNewMembers();
     if (rollout === 'at once') {
       await Promise.all(machines.outdated.map((host) => machines.update(host)));
-      await machines.untilReady(roster.members);
+      await machines.untilReady(roster.hosts);
     } else {
       await machines.untilReady(added);
       await machines.updateOneByOne(machines.outdated.slice(0, rollout === 'partial' ? 1 : undefined));
     }
+  }
+
+  /** Null if the operator lacks the machines. A witness stays only beside two members. */
+  private resizedList({ removes, adds = 0 }: ListChange): MemberLists | null {
+    const { scene, roster, machines } = this.context;
+    const { members, hosts } = roster;
+    const removed =
+      removes === 'down'
+        ? hosts.filter((host) => machines.isDown(host))
+        : removes
+          ? select(members, removes)
+          : [];
+    const kept = members.filter((host) => !removed.includes(host));
+    const witnesses = roster.witnesses.filter((host) => !removed.includes(host));
+    const [minLength, maxLength] = listLengthsOf((scene.plan as ServedPlan).topology);
+    const wantedCount = adds === 'as many' ? removed.length : adds;
+    const addedCount = Math.min(
+      Math.max(wantedCount, minLength - witnesses.length - kept.length),
+      maxLength - kept.length,
+    );
+    // Machines that share no member with the group would form another one.
+    if (kept.length === 0 || addedCount > roster.spareCount) return null;
+    const next = [...kept, ...roster.newMachines(addedCount)];
+    return { members: next, witnesses: next.length < minLength ? witnesses : [] };
+  }
+
+  private listWithWitness(witness: NonNullable<ListChange['witness']>): MemberLists | null {
+    const { roster } = this.context;
+    const { hosts } = roster;
+    if (hosts.length > 3 || roster.spareCount === 0) return null;
+    if (witness === 'promoted') return { members: hosts, witnesses: [] };
+    return {
+      members: hosts.slice(0, 2),
+      witnesses: witness === 'new' ? roster.newMachines(1) : hosts.slice(2),
+    };
   }
 }
 

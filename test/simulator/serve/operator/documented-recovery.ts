@@ -86,7 +86,7 @@ export class DocumentedRecovery {
       }
     }
     this.problem = 'the removed members have not stopped';
-    const removed = [...group.world.machines.keys()].filter((host) => !roster.members.includes(host));
+    const removed = [...group.world.machines.keys()].filter((host) => !roster.hosts.includes(host));
     await Promise.all(removed.map((host) => machines.stop(host)));
     this.progressMs = scene.nowMs;
     const findOutage = probes.watchForWrites('all');
@@ -121,12 +121,12 @@ export class DocumentedRecovery {
     const corrupt =
       advised(
         /(node-\d+)\S* has corrupt files: (?:(?!has corrupt).)*? starting with an empty data directory/,
-      ) ?? roster.members.find(refusesDirectory);
+      ) ?? roster.hosts.find(refusesDirectory);
     const removable = advised(
       /(node-\d+\S* has corrupt files: \S+) (?:(?!has corrupt).)*? that file, or remove it/,
     );
     const strays = (advised(/If that is a mistake, stop (.+?)\./)?.match(/node-\d+/g) ?? []).filter(
-      (host) => !roster.members.includes(host),
+      (host) => !roster.hosts.includes(host),
     );
     const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
     const consent = advised(/\$ \S*vedette group ((?:start-empty|adopt-sidecars) [\w-]+)/)?.split(' ');
@@ -199,7 +199,7 @@ export class DocumentedRecovery {
   private async useList(hosts: readonly string[]): Promise<void> {
     const { scene, roster, machines } = this.context;
     scene.emit('repaired', 'a list of the old and the new members', hosts.join());
-    roster.members = hosts;
+    roster.members = hosts.filter((host) => !roster.witnesses.includes(host));
     await this.updateMembers();
     machines.updateSidecar();
   }

@@ -5,7 +5,7 @@ import { PROXY } from '../../plan/server-names.js';
 import type { Scene } from '../../run/scene.js';
 import type { MemberRoster } from '../member-roster.js';
 import { STOP_LIMIT_MS, type ServedInjection } from '../served-injection.js';
-import { MEMBERS_PATH, type ServedWorld } from '../served-world.js';
+import { MEMBERS_PATH, type ServedOptions, type ServedWorld } from '../served-world.js';
 
 /** A careless operator waits this long for a member to become ready, and then goes on anyway. */
 const READY_TIMEOUT_MS = 3000;
@@ -24,10 +24,12 @@ export class MachineSteps {
   /** The listed members whose flags or file differ from the operator's. A machine that is down keeps its old ones. */
   get outdated(): string[] {
     const { world, roster } = this;
-    return roster.members.filter((host) => {
+    return roster.hosts.filter((host) => {
       if (!world.machines.has(host) || this.isDown(host)) return false;
       const [present, desired] = [world.machine(host).options, roster.optionsOf(host)];
-      return present.members.join() !== desired.members.join() || this.hasOldMemory(host);
+      const listOf = ({ members, witnesses = [] }: ServedOptions): string =>
+        `${members.join()} ${witnesses.join()}`;
+      return listOf(present) !== listOf(desired) || this.hasOldMemory(host);
     });
   }
 
@@ -37,7 +39,7 @@ export class MachineSteps {
 
   /** Starts the listed machines that have never run, and returns them. */
   startNewMembers(): string[] {
-    const added = this.roster.members.filter((host) => !this.world.machines.has(host));
+    const added = this.roster.hosts.filter((host) => !this.world.machines.has(host));
     for (const host of added) this.roster.start(host);
     return added;
   }

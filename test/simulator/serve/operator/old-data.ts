@@ -1,7 +1,6 @@
 /** Writes the data that a group has before its first fault. */
 import { ClientConnection } from '../../../../src/client/connection.js';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { CLIENT_PORT } from '../../../../src/member/model/member-list.js';
 import { oneOf } from '../../plan/draw.js';
 import type { PlannedSite } from '../../plan/plan.js';
 import type { Scene } from '../../run/scene.js';
@@ -14,11 +13,11 @@ const ELEMENT_BYTES = 64 * 1024;
 const LIMIT_MS = 20_000;
 
 /** Lets time pass until all are acknowledged. @throws Error if one is refused */
-export function writeOldData(scene: Scene, host: string, site: PlannedSite): Write[] {
+export function writeOldData(scene: Scene, host: string, port: number, site: PlannedSite): Write[] {
   const { virtualWorld } = scene.world;
   const process = virtualWorld.createProcess('loader');
   const connection = new ClientConnection(process, {
-    address: { host, port: CLIENT_PORT },
+    address: { host, port },
     password: PASSWORD,
   });
   let openCount = 0;

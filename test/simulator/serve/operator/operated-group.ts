@@ -2,7 +2,7 @@
 import { hostsOf } from '../../../../src/member/model/layout.js';
 import { shortName } from '../../../../src/member/model/member-list.js';
 import type { PlannedMembers } from '../../plan/plan.js';
-import { MAX_MACHINES, machineName, PROXY, shardNumberOf } from '../../plan/server-names.js';
+import { machineName, PROXY, shardNumberOf } from '../../plan/server-names.js';
 import type { Excuse } from '../../run/loss-windows.js';
 import type { Scene } from '../../run/scene.js';
 import type { Write } from '../../workload/write-ledger.js';
@@ -19,7 +19,7 @@ export class OperatedGroup extends ShardedGroup {
   private readonly progress = new Map<string, number>();
 
   constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
-    const names = Array.from({ length: MAX_MACHINES }, (_, index) => machineName(index + 1));
+    const names = plan.site!.memoryBytes.map((_, index) => machineName(index + 1));
     super(scene, world, plan, names);
     this.acceptedLosses = new AcceptedLosses(scene, this.slotOwners);
     scene.on('turn', ({ name }, { replication: { history, role } }) =>
@@ -28,6 +28,17 @@ export class OperatedGroup extends ShardedGroup {
     scene.on('files-lost', (name, which) => which === 'all' && this.progress.delete(name));
     scene.on('loss-accepted', () => (this.isBeyondGuarantees = true));
     scene.on('command', ({ args }) => (this.isBeyondGuarantees ||= args[0] === 'restore'));
+  }
+
+  /** With `--cluster`: the machines of each shard, in the newest layout of a running member. */
+  get clusterShards(): string[][] {
+    const { world } = this;
+    const [newest] = [...world.machines]
+      .flatMap(([host, { member }]) => (world.isRunning(host) && member?.report.group?.layout) || [])
+      .sort((a, b) => b.version - a.version);
+    return this.plan.shape === 'cluster'
+      ? (newest?.shards.map(({ members }) => members.map(shortName)) ?? [])
+      : [];
   }
 
   override notePowerLoss(machine: WatchedMachine): void {
@@ -59,7 +70,9 @@ export class OperatedGroup extends ShardedGroup {
       const server = this.serversOn(host).find(({ name }) => shardNumberOf(name) === (shard?.number ?? 1));
       return this.progress.get(server?.name ?? '') ?? -1;
     };
-    const hosts = shard === undefined ? members : hostsOf(shard).map(shortName);
+    const { clusterShards } = this;
+    const unsharded = clusterShards[number - 1] ?? clusterShards.at(-1) ?? members;
+    const hosts = shard === undefined ? unsharded : hostsOf(shard).map(shortName);
     return { shard: shard?.number, hosts: hosts.toSorted((a, b) => progressOf(b) - progressOf(a)) };
   }
 }

@@ -1,4 +1,4 @@
-/** Runs a group, with `--shards` or without, that has a careless operator. After the faults the operator follows the manual. */
+/** Runs a group of any kind that has a careless operator. After the faults the operator follows the manual. */
 import { advanceWithPromises } from '../../commands/command-line.js';
 import { OperatorShell } from '../../commands/operator-shell.js';
 import type { Fault, Procedure } from '../../faults/fault.js';
@@ -9,7 +9,7 @@ import type { RunClient } from '../../workload/client.js';
 import { MemberClient } from '../../workload/member-client.js';
 import { MemberTopology } from '../member-topology.js';
 import { findReplicationProblem } from '../replication-problem.js';
-import { findShardProblem } from '../shards/shard-agreement.js';
+import { findClusterProblem, findShardProblem } from '../shards/shard-agreement.js';
 import { TAGS } from '../shards/slot-owners.js';
 import { SlotProbes } from '../shards/slot-probes.js';
 import { UNSYNCED_MS } from '../watched-machine.js';
@@ -38,7 +38,7 @@ export class OperatedTopology extends MemberTopology {
     this.expectFormation(scene);
     if (scene.violations.length > 0) return;
     machines.updateSidecar();
-    for (const write of writeOldData(scene, roster.members[0], this.plan.topology.site!))
+    for (const write of writeOldData(scene, roster.members[0], roster.proxyPort, this.plan.topology.site!))
       group.acceptedLosses.oldWrites.add(write);
     // Every replica has synced the old data before the first fault.
     this.expectFormation(scene);
@@ -54,7 +54,13 @@ export class OperatedTopology extends MemberTopology {
   clients(scene: Scene): RunClient[] {
     return this.clientNames.map(
       (name) =>
-        new MemberClient(scene, this.world.virtualWorld.createProcess(name), () => this.roster.members, TAGS),
+        new MemberClient(
+          scene,
+          this.world.virtualWorld.createProcess(name),
+          () => this.roster.members,
+          TAGS,
+          this.roster.proxyPort,
+        ),
     );
   }
 
@@ -84,6 +90,7 @@ export class OperatedTopology extends MemberTopology {
   }
 
   protected findServerProblem(): string | null {
+    if (this.roster.isCluster) return findClusterProblem(this.group, this.roster.members);
     return isSharded(this.plan)
       ? findShardProblem(this.group)
       : findReplicationProblem(this.served, this.roster.members);

@@ -11,6 +11,8 @@ export interface ListChange {
   readonly removes?: Selection | 'down';
   /** The number of new machines; `as many` as it removes. */
   readonly adds?: number | 'as many';
+  /** For a group of two or three. `new`: a new machine is the witness. `promoted`: the witness gets data. `demoted`: the last member becomes it. */
+  readonly witness?: 'new' | 'promoted' | 'demoted';
   /** `partial`: the operator is called away after the first restart. */
   readonly rollout: 'rolling' | 'at once' | 'partial';
   /** The removed members are stopped before they have left. */

@@ -1,9 +1,10 @@
-/** Whether the servers of a group with `--shards` are those of its layout, and agree on the slots. */
+/** Whether the servers of a group with `--shards` or `--cluster` are those of its layout, and agree on the slots. */
 import { SLOT_COUNT } from '../../../../src/base/resp/key-slot.js';
 import { isPlaced, shardName } from '../../../../src/member/model/layout.js';
 import { shortName } from '../../../../src/member/model/member-list.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import type { SimulatedWorld } from '../../world/simulated-world.js';
+import type { OperatedGroup } from '../operator/operated-group.js';
 import { findReplicationProblem } from '../replication-problem.js';
 import type { ShardedGroup } from './sharded-group.js';
 
@@ -18,6 +19,19 @@ export function findShardProblem({ world, shards }: ShardedGroup): string | null
   if (runningNames.length !== SHARD_SIZE * shards.length)
     return `the running servers differ from the layout: ${runningNames.join()}`;
   return findDisagreement(world.parts);
+}
+
+/** @param listed the operator's list */
+export function findClusterProblem(
+  { world, clusterShards }: OperatedGroup,
+  listed: readonly string[],
+): string | null {
+  const unlisted = clusterShards.flat().find((host) => !listed.includes(host));
+  if (unlisted !== undefined) return `the layout still has ${unlisted}`;
+  if (clusterShards.length !== Math.floor(listed.length / SHARD_SIZE))
+    return `the layout has ${clusterShards.length} shards for ${listed.length} members`;
+  const problems = clusterShards.flatMap((hosts) => findReplicationProblem(world, hosts) ?? []);
+  return problems.at(0) ?? findDisagreement(world.parts);
 }
 
 /** Each slot has one owner, and all servers know it. */
