@@ -24,7 +24,9 @@ export function notesIn(group: ReportedGroup, kinds: readonly NoteKind[]): Draft
   const notes = reports.flatMap((report) =>
     report.typedNotes.filter(({ kind }) => !outliers.includes(report) || kind !== 'information'),
   );
-  const isComplete = outliers.length === 0 && names.every((name) => group.reportOf(name) !== undefined);
+  // The members of a shard that leaves a `--cluster` keep the former list until its slots have moved.
+  const blocking = outliers.filter(({ name }) => group.layout !== null || group.list.names.includes(name));
+  const isComplete = blocking.length === 0 && names.every((name) => group.reportOf(name) !== undefined);
   for (const note of notes.map(withoutShard).map((each) => (isComplete ? each : withoutRebalance(each)))) {
     const { kind, text, detail = '', command, shard } = note;
     if (!kinds.includes(kind) || troubles.includes(wordsOf(note)) || isAboutLists(note)) continue;
