@@ -56,9 +56,17 @@ export function drawOperatorPlan(seed: string, families?: readonly string[]): Se
     faults,
     splitsChunks: false,
     workload: { ...drawn.workload, clients: 2, thinkMs: 40 },
-    trials: random.chance(0.15) ? [{ kind: 'procedure', name: 'replacement', atMs: 0, forMs: 0 }] : [],
+    trials:
+      random.chance(0.15) && canReplaceUnderWrites(drawn.topology)
+        ? [{ kind: 'procedure', name: 'replacement', atMs: 0, forMs: 0 }]
+        : [],
   };
   return withCarelessOperator(withFaults(plan, otherFaults), families);
+}
+
+/** A new member of a `--cluster` gets its place only when all have the new list, so a restart before that stops its shard. */
+function canReplaceUnderWrites({ shape, site }: PlannedMembers): boolean {
+  return shape !== 'cluster' || site?.hasMembersFile === true;
 }
 
 /** A `--cluster`, which costs much time, or a group with a witness. Null for most seeds. */

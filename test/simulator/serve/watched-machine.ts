@@ -34,7 +34,7 @@ export class WatchedMachine implements MemberFacts {
   constructor(
     private readonly world: ServedWorld,
     readonly name: string,
-    readonly isWitness: boolean,
+    public isWitness: boolean,
   ) {}
 
   /** The member runs, and nothing keeps it from working. It is its own job to start its parts. */

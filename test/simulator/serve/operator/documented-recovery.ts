@@ -140,13 +140,18 @@ export class DocumentedRecovery {
     else if (output.includes('has a wrong clock') && this.synchronizeClocks()) return true;
     else if (status === DOWN) return false;
     else if (strays.length > 0) await this.stopMembers(strays);
-    else if (group.layout?.isChanging === true || problemsIn(output).includes('vedette group rebalance'))
-      await this.rebalance();
+    else if (this.needsRebalance(output)) await this.rebalance();
     else if (this.unfinishedRestore !== null) await this.runCommand('restore', this.unfinishedRestore);
     else if (this.interruptedRestore !== null && status !== HEALTHY && output.includes('restore'))
       await this.runCommand('restore', this.interruptedRestore);
     else return false;
     return true;
+  }
+
+  private needsRebalance(output: string): boolean {
+    const { group, roster } = this.context;
+    if (roster.isCluster) return /\$ \S*vedette group rebalance/.test(output);
+    return group.layout?.isChanging === true || problemsIn(output).includes('vedette group rebalance');
   }
 
   private async acceptLoss(host: string): Promise<void> {

@@ -118,7 +118,10 @@ export class ShardedGroup extends ServedMachines {
       const layout = this.layoutAt(machine.name);
       if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.adopt(layout);
       if (layout !== null) this.noteRemovals(machine, layout);
-      const placedCount = layout?.shards.filter((shard) => isOn(shard, machine.name)).length ?? 1;
+      machine.isWitness =
+        world.machines.get(machine.name)?.options.witnesses?.includes(machine.name) === true;
+      const placedCount =
+        layout?.shards.filter((shard) => isOn(shard, machine.name)).length ?? Number(!machine.isWitness);
       const loaded = this.serversOn(machine.name).filter(hasLoaded);
       const works = machine.isUp && loaded.length === placedCount;
       machine.followSyncs(works);
