@@ -66,11 +66,7 @@ export class Publisher {
       addresses,
     ];
     if (this.hasChanged('proxy report', forProxies))
-      this.proxyReport = {
-        ...report,
-        servers: isSharded(report.list) ? [] : report.servers,
-        layoutVote: undefined,
-      };
+      this.proxyReport = isSharded(report.list) ? { ...report, servers: [] } : report;
     if (this.hasChanged('routing', [routing, forProxies, access])) {
       this.routing = routing;
       this.revisions.routing++;

@@ -18,6 +18,7 @@
  * A quorum is a majority of the acceptors that still have the directory which the layout records, or else all acceptors. So any two
  * quorums share a member that remembers its vote. The next version records the new directory, which cannot have voted before.
  */
+import { isVersion6 } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import {
   hostsIn,
@@ -28,7 +29,7 @@ import {
   type LayoutVote,
 } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { protocolOf, type Report } from '../model/report.js';
+import type { Report } from '../model/report.js';
 
 /** A `--cluster` always has this many shards. The Helm chart stops all further ones together, so their members cannot be acceptors. */
 const VOTING_SHARDS = 3;
@@ -87,9 +88,9 @@ export function withNewVoters(layout: Layout, reports: readonly Report[]): Layou
   return isComplete ? nextVersion(layout, { voters }) : layout;
 }
 
-/** Such a member does not know the voters of a layout. With `--cluster` it neither votes nor reads the votes of others. */
+/** Such a member does not know the voters of a layout. With `--cluster` it does not vote. */
 export function version6MemberIn(reports: readonly Report[]): MemberName | undefined {
-  return reports.find((report) => protocolOf(report) === 6)?.name;
+  return reports.find(isVersion6)?.name;
 }
 
 export function decideConsensus({

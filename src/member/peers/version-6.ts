@@ -5,7 +5,7 @@
  * - A server's view is called `server`, and its `isInSync` is called `counts`.
  * - With `--shards` the record of a server names other servers (`serverName`), and not their members.
  *
- * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun` and the server's user `sentinel` (model/users.ts).
+ * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun`, `version6MemberIn` and the server's user `sentinel` (model/users.ts).
  */
 import * as v from 'valibot';
 import type { Shaped } from '../../base/platform/json-shapes.js';
@@ -72,7 +72,8 @@ export function toVersion6(report: Report): Version6Report {
   const member = { notes: noteTextsOf(report), hasObserverUser: true, ...fields };
   if (!isSharded(report.list)) {
     const { view, shard: _shard, appliedLedger: _ledger, isInDoubt: _isInDoubt, ...server } = servers[0];
-    return Object.assign({ server: view && encodeView(view) }, server, member);
+    // Version 6 cannot read a vote on the layout of a `--cluster`.
+    return Object.assign({ server: view && encodeView(view) }, server, member, { layoutVote: undefined });
   }
   const hasData = servers.some((server) => server.hasData);
   return { server: null, hasData, servers: servers.flatMap(encodeShardServer), ...member };
