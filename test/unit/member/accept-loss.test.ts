@@ -52,26 +52,24 @@ test('it is named if the replica and the witness lose their disks, so that the n
   expect(world.notesOf('a').join()).toMatch(/No vote at b.*accept-loss a/);
 });
 
-test.each(['the last disk', 'the first new disk'])(
-  'it names the last disk after the new ones have copied it, and works at %s',
-  (target) => {
-    const world = formed();
-    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
-    restart(world, 'a', THREE);
-    const [master] = world.masters;
-    const others = THREE.members.filter((host) => host !== master);
-    for (const host of others) {
-      world.kill(host);
-      world.loseDisk(host);
-    }
-    for (const host of others) world.start(host);
-    world.advance(15_000);
-    expect(world.notesOf('a').join()).toMatch(new RegExp(`No vote at a.*accept-loss ${master}`));
-    world.order(target === 'the last disk' ? master : 'a', 'accept-loss');
-    untilReady(world, THREE.members);
-    expect(call(world, 'a', 'INCR', 'n')).toBe(2);
-  },
-);
+test('it names the last disk after the new ones have copied it, and works only there', () => {
+  const world = formed();
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  restart(world, 'a', THREE);
+  const [master] = world.masters;
+  const others = THREE.members.filter((host) => host !== master);
+  for (const host of others) {
+    world.kill(host);
+    world.loseDisk(host);
+  }
+  for (const host of others) world.start(host);
+  world.advance(15_000);
+  expect(world.notesOf('a').join()).toMatch(new RegExp(`No vote at a.*accept-loss ${master}`));
+  expect(world.order('a', 'accept-loss')).toContain('name that member');
+  expect(world.order(master, 'accept-loss')).toBeNull();
+  untilReady(world, THREE.members);
+  expect(call(world, 'a', 'INCR', 'n')).toBe(2);
+});
 
 test('a server without a vote is not taken for a voter while it is recovering', () => {
   const world = afterTwoLostDisks(THREE);
