@@ -26,7 +26,7 @@ export interface RecordedState {
 /** Changes no state. Its commit proves that its writer still leads. */
 export const BARRIER = 'barrier';
 
-/** Replicas of earlier releases know these kinds, and expect them as REPLCONF SLOT-IMPORT. */
+/** Stored logs have these kinds, and replicas of version 6 expect them, as REPLCONF SLOT-IMPORT. */
 const IMPORT_KINDS = /^(begin|left|taking|taken|dropped) /;
 
 export class MoveRecords {

@@ -17,7 +17,7 @@ export interface DurableData {
   readonly hasDiskProblem?: boolean;
   /** The term of the last master whose data it has; null if it was never a member. */
   readonly historyTerm: Term | null;
-  /** Its offset in that history. Older releases tell only the offset of the stream. */
+  /** Its offset in that history, if it reports one. */
   readonly historyOffset?: number;
 }
 

@@ -81,7 +81,7 @@ const MANY = { maxLength: 40, size: 'max' } as const;
 export const ledgersConverge = fc.property(
   fc.array(
     fc.tuple(
-      fc.constantFrom('set', 'delete', 'fetch', 'power', 'copy', 'restore', 'forget', 'new disk'),
+      fc.constantFrom('set', 'delete', 'fetch', 'power', 'copy', 'restore', 'forget', 'forget', 'new disk'),
       fc.nat(1),
       fc.constantFrom('x', 'y', 'z'),
     ),

@@ -104,7 +104,7 @@ export function lacksSetting({ list, acknowledgements }: GroupRecord, setting: n
 interface WrittenMembership {
   readonly acknowledgements: number;
   readonly members: readonly string[];
-  /** The local addresses by id. They have a field of their own, because older releases must read `members`. */
+  /** The local addresses by id. They have a field of their own, because stored records have `members` without them. */
   readonly local?: Readonly<Record<string, string>>;
 }
 
