@@ -29,7 +29,7 @@ export async function replaceLostMachine(context: OperatorContext): Promise<void
   roster.members = roster.members.map((host) => (host === lost ? successor : host));
   machines.startNewMembers();
   await expectReady(successor);
-  for (const host of machines.outdated) {
+  for (const host of new Set([...roster.witnesses, ...machines.outdated])) {
     await machines.update(host, () => expectWrites(`while ${host} restarts with the new list`));
     await expectReady(host);
   }
